@@ -30,7 +30,7 @@ storage::Record RecordFrom(const v1::Record& record, int64_t now_ms) {
   return out;
 }
 
-void ToProto(const storage::RecordView& record, v1::Record* out) {
+void FillRecord(const storage::RecordView& record, v1::Record* out) {
   if (record.key) out->set_key(record.key->data(), record.key->size());
   if (record.value) out->set_value(record.value->data(), record.value->size());
   for (auto& header : storage::DecodeHeaders(record)) {
@@ -95,7 +95,7 @@ Result<int32_t> PartitionByKey(const v1::ProduceRequest& request, int32_t partit
   return chosen.value_or(static_cast<int32_t>(turn % static_cast<uint64_t>(partitions)));
 }
 
-void ToProto(const CompactionView& view, v1::CompactionState* out) {
+void FillCompaction(const CompactionView& view, v1::CompactionState* out) {
   out->set_clean_point(view.clean_point);
   out->set_cleaned_on_leader(view.cleaned_here);
   out->set_cleaned_everywhere(view.cleaned_everywhere);
@@ -242,7 +242,7 @@ Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t 
       record->set_offset(offset);
       record->set_timestamp_ms(header.log_append_time() ? header.max_timestamp_ms
                                                         : storage::StampOf(header, *view));
-      ToProto(*view, record);
+      FillRecord(*view, record);
       bytes = record->ByteSizeLong();
       if (bytes <= room) {
         appended.bytes += bytes;
@@ -296,7 +296,7 @@ void ToProto(const PartitionView& view, v1::PartitionState* out) {
   out->set_log_start_offset(view.log_start_offset);
   out->set_high_watermark(view.high_watermark);
   out->set_reassigning(view.reassigning);
-  if (!view.compaction.empty()) ToProto(view.compaction.front(), out->mutable_compaction());
+  if (!view.compaction.empty()) FillCompaction(view.compaction.front(), out->mutable_compaction());
   if (view.holding.empty()) return;
   v1::HoldingTransaction& holding = *out->mutable_holding_transaction();
   holding.set_transactional_id(ToUtf8(view.holding.front().transactional_id));

@@ -1,0 +1,242 @@
+// Everything of a stream runs on its strand, and nothing runs there after the stream has finished.
+// So timers and calls that are still under way then need nothing of the server.
+#include "server/grpc/queues/queue_stream.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/turn_clock.h"
+#include "server/grpc/call/status_map.h"
+#include "server/grpc/call/strand.h"
+#include "server/grpc/intake/expand.h"
+#include "server/grpc/intake/intake.h"
+#include "server/grpc/intake/wire_message.h"
+#include "server/grpc/queues/queue_worker.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+constexpr int64_t kWorkerTickUs = 250'000;
+/// So often a silent node shows that it is alive, and the caller's rights are checked again.
+constexpr int kTicksOfSignOfLife = 4;
+/// An ending stream waits so long at most for the answers to its settlements.
+constexpr int64_t kLastAnswersUs = kDefaultCallUs;
+constexpr int64_t kLastAnswersOfStopUs = 1'000'000;
+
+class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
+                              public std::enable_shared_from_this<QueueStreamCall> {
+ public:
+  QueueStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
+      : shared_(shared),
+        intake_(shared, context),
+        admission_(intake_.AdmitStream(v1::ReceiveRequest())),
+        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
+    scope_.SetCaller(admission_);
+    shared_.meter.Began(admission_.rule());
+  }
+
+  void Begin(std::shared_ptr<QueueStreamCall> self);
+
+ private:
+  // gRPC's callbacks.
+  void OnReadDone(bool ok) override;
+  void OnWriteDone(bool ok) override;
+  void OnCancel() override;
+  void OnDone() override {
+    shared_.stopping.Forget(stopping_id_);
+    intake_.Release();
+    self_.reset();
+  }
+
+  void Post(Callback<> task);
+  void Parse();
+  void OnRequest(const v1::ReceiveRequest& request);
+  grpc::Status CheckAccess() const;
+  void Tick();
+  /// `held`: see QueueWorker::Leave.
+  void End(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
+           int64_t patience_us = kLastAnswersUs);
+  void Fail(const Error& error);
+  void GoOn();
+  void WriteOn();
+
+  ServiceContext& shared_;
+  Intake intake_;
+  const Admission admission_;
+  CallScope scope_;  // constant after construction
+  std::shared_ptr<QueueStreamCall> self_;
+  uint64_t stopping_id_ = 0;
+  grpc::ByteBuffer arrived_;  // the read's
+  grpc::ByteBuffer leaving_;  // the write's
+  Strand strand_;
+
+  // On the strand.
+  std::unique_ptr<WorkerLine> line_;
+  std::unique_ptr<QueueWorker> worker_;
+  v1::ReceiveRequest subscription_;
+  AnswerBudget::Share leaving_share_;
+  int ticks_ = 0;
+  bool is_reading_ = false;  // or parsing
+  bool is_writing_ = false;
+  bool is_half_closed_ = false;
+  bool has_spoken_ = true;  // since the last sign of life
+  bool owes_sign_of_life_ = false;
+  bool is_gone_ = false;  // nobody hears us any more
+  std::optional<grpc::Status> ending_;
+  TimePoint end_by_;
+  bool is_finished_ = false;
+};
+
+void QueueStreamCall::Begin(std::shared_ptr<QueueStreamCall> self) {
+  self_ = std::move(self);
+  const auto post = [weak = weak_from_this()](Callback<> task) {
+    if (const auto call = weak.lock()) call->Post(std::move(task));
+  };
+  line_ = std::make_unique<WorkerLine>(shared_, admission_, scope_, post);
+  worker_ = std::make_unique<QueueWorker>(*line_);
+  if (!admission_.ok()) return Post([this] { End(admission_.refusal(), std::nullopt); });
+  stopping_id_ = shared_.stopping.OnCancel(line_->Then<>([this] {
+    End(StatusOf(Stopping(), nullptr, shared_.broker), std::nullopt, kLastAnswersOfStopUs);
+  }));
+  Post([this] { Tick(); });
+}
+
+void QueueStreamCall::Post(Callback<> task) {
+  const auto self = shared_from_this();
+  strand_.Post([self, task = std::move(task)]() mutable {
+    if (self->is_finished_) return;
+    task();
+    self->GoOn();
+  });
+}
+
+// ---- reading ----
+
+/// A half-close cannot be told from a broken connection here, but gRPC cancels the latter call, and
+/// only the former one can still be written to.
+void QueueStreamCall::OnReadDone(bool ok) {
+  const TurnClock::GrpcTurn turn;
+  Post([this, ok] {
+    if (ending_) return;
+    if (ok) return Parse();
+    is_half_closed_ = owes_sign_of_life_ = true;
+  });
+}
+
+void QueueStreamCall::Parse() {
+  auto take = line_->Then<grpc::Status, Status, v1::ReceiveRequest>(
+      [this](const grpc::Status& expanded, const Status& parsed,
+             const v1::ReceiveRequest& request) {
+        is_reading_ = false;
+        if (!expanded.ok()) return End(expanded, v1::Settlement::RETRY);
+        parsed.ok() ? OnRequest(request) : Fail(parsed.error());
+      });
+  shared_.RunByCost(IsCostlyToRead(arrived_), scope_.turn,
+                    [self = shared_from_this(), most = shared_.options.max_message_bytes,
+                     take = std::move(take)]() mutable {
+                      v1::ReceiveRequest request;
+                      const grpc::Status expanded = Expand(self->arrived_, most);
+                      const Result<size_t> weight =
+                          expanded.ok() ? ParseRequest(self->arrived_, &request) : size_t{0};
+                      take(expanded, weight.ok() ? Status() : weight.error(), std::move(request));
+                    });
+}
+
+void QueueStreamCall::OnRequest(const v1::ReceiveRequest& request) {
+  if (ending_) return;
+  if (request.has_subscribe() && !subscription_.has_subscribe()) {
+    if (request.subscribe().topics_size() > static_cast<int>(kMaxTopicsOfQueue)) {
+      return Fail({ErrorCode::kInvalidArgument, "A queue reads 100 topics at most."});
+    }
+    *subscription_.mutable_subscribe() = request.subscribe();
+    if (const grpc::Status allowed = CheckAccess(); !allowed.ok())
+      return End(allowed, std::nullopt);
+  }
+  if (const Status taken = worker_->Take(request); !taken.ok()) Fail(taken.error());
+}
+
+grpc::Status QueueStreamCall::CheckAccess() const {
+  if (grpc::Status known = admission_.Reauthenticate(); !known.ok()) return known;
+  const Status allowed = admission_.Authorize(subscription_);
+  return allowed.ok() ? grpc::Status::OK : StatusOf(allowed.error(), nullptr, shared_.broker);
+}
+
+void QueueStreamCall::Tick() {
+  RunAfter(kWorkerTickUs, line_->Then<>([this] { Tick(); }));
+  worker_->OnTick();
+  if (++ticks_ % kTicksOfSignOfLife != 0 || ending_ || !subscription_.has_subscribe()) return;
+  if (!std::exchange(has_spoken_, false)) owes_sign_of_life_ = true;
+  if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) End(allowed, std::nullopt);
+}
+
+// ---- writing, and the end ----
+
+void QueueStreamCall::OnWriteDone(bool ok) {
+  Post([this, ok] {
+    is_writing_ = false;
+    leaving_share_ = {};
+    is_gone_ = is_gone_ || !ok;
+    if (is_gone_) return End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
+    if (is_half_closed_ && !owes_sign_of_life_) End(grpc::Status::OK, v1::Settlement::RETURN);
+  });
+}
+
+void QueueStreamCall::OnCancel() {
+  Post([this] {
+    is_gone_ = true;
+    End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
+  });
+}
+
+void QueueStreamCall::Fail(const Error& error) {
+  End(StatusOf(error, nullptr, shared_.broker), v1::Settlement::RETRY);
+}
+
+void QueueStreamCall::End(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
+                          int64_t patience_us) {
+  end_by_ = ending_ ? std::min(end_by_, AfterNow(patience_us)) : AfterNow(patience_us);
+  if (ending_) return;
+  ending_ = status;
+  worker_->Leave(held);
+  scope_.cancellation->Cancel();
+}
+
+void QueueStreamCall::GoOn() {
+  if (!ending_ && !worker_->failure().ok()) Fail(worker_->failure().error());
+  if (!is_half_closed_) worker_->GoOn();
+  WriteOn();
+  if (!ending_) {
+    const size_t open = worker_->unanswered() + static_cast<size_t>(line_->outbox.settled_size());
+    if (open < QueueWorker::kMaxInFlight && !std::exchange(is_reading_, true)) StartRead(&arrived_);
+    return;
+  }
+  const bool awaits_answers = worker_->unanswered() > 0 || worker_->is_taking();
+  if (is_writing_ || (awaits_answers && Now() < end_by_)) return;
+  is_finished_ = true;
+  shared_.meter.Ended(admission_.rule(), ending_->error_code());
+  Finish(*ending_);
+}
+
+void QueueStreamCall::WriteOn() {
+  v1::ReceiveResponse& outbox = line_->outbox;
+  const bool has_news =
+      outbox.has_subscribed() || outbox.deliveries_size() > 0 || outbox.settled_size() > 0;
+  if (is_writing_ || is_gone_ || !(has_news || owes_sign_of_life_)) return;
+  leaving_ = ToWire(std::exchange(outbox, {}));
+  leaving_share_ = std::exchange(line_->outbox_share, {});
+  is_writing_ = has_spoken_ = true;
+  owes_sign_of_life_ = false;
+  StartWrite(&leaving_);
+}
+
+}  // namespace
+
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartQueueStream(
+    ServiceContext& shared, const grpc::CallbackServerContext& context) {
+  auto call = std::make_shared<QueueStreamCall>(shared, context);
+  call->Begin(call);
+  return call.get();
+}
+
+}  // namespace jangada::server::grpc_api

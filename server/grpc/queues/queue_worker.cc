@@ -1,0 +1,320 @@
+#include "server/grpc/queues/queue_worker.h"
+
+#include <algorithm>
+#include <chrono>
+#include <random>
+#include <utility>
+
+#include "base/invalid.h"
+#include "server/grpc/call/status_map.h"
+#include "server/grpc/queues/queue_errors.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+constexpr int64_t kDefaultWorkMs = 300'000;
+constexpr int64_t kLongestWorkMs = 86'400'000;
+constexpr int64_t kLongestRenewalUs = 10'000'000;
+/// A record that may kill its worker travels alone. But one slow record must hold up no other, so
+/// records that the worker has had for so long do not count.
+constexpr int64_t kAloneUs = 5'000'000;
+
+RecordPlace PlaceOf(const v1::Settlement& one) {
+  return {{one.topic(), one.partition()}, one.offset()};
+}
+
+RecordPlace PlaceOf(const v1::ReceiveResponse::Delivery& one) {
+  return {{one.topic(), one.partition()}, one.record().offset()};
+}
+
+v1::Settlement SettlementOf(const RecordPlace& place, v1::Settlement::Outcome outcome) {
+  v1::Settlement settlement;
+  settlement.set_topic(place.where.topic);
+  settlement.set_partition(place.where.partition);
+  settlement.set_offset(place.offset);
+  settlement.set_outcome(outcome);
+  return settlement;
+}
+
+std::vector<v1::Settlement> SettlementsOf(const std::vector<RecordPlace>& places,
+                                          v1::Settlement::Outcome outcome) {
+  std::vector<v1::Settlement> settlements;
+  settlements.reserve(places.size());
+  for (const RecordPlace& place : places) settlements.push_back(SettlementOf(place, outcome));
+  return settlements;
+}
+
+Error NotHeld() {
+  return {ErrorCode::kFailedPrecondition,
+          "The worker no longer holds the record, which another may get: its time has run out, or "
+          "its partition has a new leader."};
+}
+
+std::string NewWorkerId() {
+  std::random_device entropy;
+  Random random(uint64_t{entropy()} << 32 | entropy());
+  return Uuid::Make(random).ToString();
+}
+
+}  // namespace
+
+QueueWorker::QueueWorker(WorkerLine& line)
+    : line_(line), feed_(line, [this](RecordFeed::Load load) { OnLoad(std::move(load)); }) {}
+
+// ---- what the client says ----
+
+Status QueueWorker::Take(const v1::ReceiveRequest& request) {
+  if (request.has_subscribe() != line_.queue.empty()) {
+    return Invalid("The first message of the stream must have subscribe, and no other.");
+  }
+  if (request.has_subscribe()) TRY(Subscribe(request.subscribe()));
+  if (request.settlements_size() > kMaxInFlight) {
+    return Invalid("A message has at most 10,000 settlements.");
+  }
+  Settlements to_send;
+  Status taken;
+  for (const v1::Settlement& one : request.settlements()) {
+    if (taken.ok()) taken = TakeSettlement(one, to_send);
+  }
+  Send(std::move(to_send), Origin::kClient);
+  return taken;
+}
+
+Status QueueWorker::Subscribe(const v1::ReceiveRequest::Subscribe& subscribe) {
+  TRY(CheckQueueName(*line_.shared.broker.metadata(), subscribe.queue()));
+  if (subscribe.topics().empty()) return Invalid("subscribe must name a topic.");
+  if (subscribe.max_in_flight() < 0 || subscribe.max_in_flight() > kMaxInFlight) {
+    return Invalid("max_in_flight must be from 0 to 10,000.");
+  }
+  if (subscribe.max_work_ms() < 0 || subscribe.max_work_ms() > kLongestWorkMs) {
+    return Invalid("max_work_ms must be from 0 to a day.");
+  }
+  line_.queue = subscribe.queue();
+  line_.worker_id = subscribe.worker_id().empty() ? NewWorkerId() : subscribe.worker_id();
+  max_in_flight_ = std::max(subscribe.max_in_flight(), 1);
+  max_work_us_ = 1000 * (subscribe.max_work_ms() > 0 ? subscribe.max_work_ms() : kDefaultWorkMs);
+  heartbeat_ = {.queue = line_.queue,
+                .member = line_.worker_id,
+                .topics = std::vector(subscribe.topics().begin(), subscribe.topics().end()),
+                .client_id = subscribe.client_id().empty() ? line_.admission.client_id()
+                                                           : subscribe.client_id(),
+                .client_host = "/" + line_.admission.caller().host,
+                .owner = line_.scope.owner,
+                .by_grpc = true};
+  subscribed_at_ = Now();
+  Heartbeat();
+  return failure_;
+}
+
+Status QueueWorker::TakeSettlement(const v1::Settlement& settlement, Settlements& to_send) {
+  TRY(CheckOutcome(settlement.outcome(), settlement.delay_ms()));
+  if (!heartbeat_.topics || std::ranges::count(*heartbeat_.topics, settlement.topic()) == 0 ||
+      settlement.offset() < 0 || settlement.offset() == INT64_MAX) {
+    return Invalid("A settlement must have the topic, partition and offset of its delivery.");
+  }
+  const RecordPlace place = PlaceOf(settlement);
+  if (settlement.outcome() != v1::Settlement::RENEW) {
+    held_.Erase(place);
+    overdue_.erase(place);
+    to_send.push_back(settlement);
+  } else if (HeldDeliveries::Held* held = held_.Find(place)) {
+    held->since = Now();
+  } else if (held_.size() < kMaxInFlight && !overdue_.contains(place)) {
+    held_.Put(place, {.since = Now(), .locked_at = {}});  // of the worker's last stream
+  }
+  return {};
+}
+
+// ---- the coordinator ----
+
+void QueueWorker::Heartbeat() {
+  heartbeat_at_ = TimePoint::max();
+  line_.shared.broker.queues().Heartbeat(
+      heartbeat_, line_.Then<QueueAssignment>([this](const auto& got) { OnAssignment(got); }));
+}
+
+/// A worker that has its partitions goes on with them while the coordinator is away.
+void QueueWorker::OnAssignment(const QueueAssignment& assignment) {
+  if (is_leaving_) return;
+  if (assignment.error != GroupError::kNone) {
+    const Error error = ErrorOfHeartbeat(assignment);
+    const bool may_pass = error.code == ErrorCode::kUnavailable &&
+                          (is_listed_ || MicrosUntil(subscribed_at_) > -kDefaultCallUs);
+    if (!may_pass) failure_ = error;
+    heartbeat_at_ = Now();
+    return;
+  }
+  heartbeat_.epoch = assignment.epoch;
+  heartbeat_at_ = AfterNow(int64_t{assignment.interval_ms} * 1000);
+  if (!assignment.partitions) return;
+  if (!std::exchange(is_listed_, true)) {
+    v1::ReceiveResponse::Subscribed& subscribed = *line_.outbox.mutable_subscribed();
+    subscribed.set_worker_id(line_.worker_id);
+    for (const std::string& topic : heartbeat_.topics.value_or(std::vector<std::string>())) {
+      if (std::ranges::count(*assignment.partitions, topic, &AssignedPartitions::topic) > 0)
+        continue;
+      subscribed.add_missing_topics(topic);
+    }
+  }
+  feed_.Assign(*assignment.partitions);
+}
+
+// ---- records ----
+
+void QueueWorker::GoOn() {
+  if (is_leaving_) return;
+  if (suspect_ && !held_.HasNewerThan(AfterNow(-kAloneUs), /*is_suspect=*/false)) {
+    alone_until_ = AfterNow(kAloneUs);
+    Deliver(std::exchange(suspect_, std::nullopt).value());
+  }
+  const bool has_suspect =
+      Now() < alone_until_ && held_.HasNewerThan(AfterNow(-2 * kAloneUs), true);
+  if (suspect_ || has_suspect || line_.outbox.deliveries_size() > 0) return;
+  feed_.Take(max_in_flight_ - static_cast<int32_t>(held_.size() + overdue_.size()));
+}
+
+void QueueWorker::OnLoad(RecordFeed::Load load) {
+  Send(SettlementsOf(load.unreadable, v1::Settlement::RETRY), Origin::kNode);
+  Settlements unwanted;
+  for (const v1::ReceiveResponse::Delivery& one : load.deliveries) {
+    if (is_leaving_) unwanted.push_back(SettlementOf(PlaceOf(one), v1::Settlement::RETURN));
+    if (!is_leaving_) held_.Put(PlaceOf(one), {Now(), Now(), load.is_suspect});
+  }
+  if (is_leaving_) return Send(std::move(unwanted), Origin::kNode);
+  if (!load.is_suspect) return Deliver(std::move(load));
+  suspect_ = std::move(load);
+}
+
+void QueueWorker::Deliver(RecordFeed::Load load) {
+  line_.outbox_share = line_.shared.consume_bytes.ShareOf(line_.admission.caller().host);
+  line_.outbox_share.GrowTo(load.bytes);
+  for (v1::ReceiveResponse::Delivery& one : load.deliveries) {
+    HeldDeliveries::Held* held = held_.Find(PlaceOf(one));
+    if (held == nullptr) continue;  // it was lost while it waited to be sent alone
+    held->since = Now();
+    *line_.outbox.add_deliveries() = std::move(one);
+  }
+}
+
+// ---- settlements ----
+
+void QueueWorker::Send(Settlements settlements, Origin origin) {
+  std::map<TopicPartition, Settlements> by_partition;
+  for (v1::Settlement& one : settlements)
+    by_partition[PlaceOf(one).where].push_back(std::move(one));
+  for (auto& [where, some] : by_partition) SendToLeader(std::move(some), origin);
+}
+
+void QueueWorker::SendToLeader(Settlements of_partition, Origin origin) {
+  AcknowledgeRecords request{line_.SeatAt(PlaceOf(of_partition.front()).where)};
+  std::vector<Acknowledgement>& list = request.acknowledgements;
+  for (const v1::Settlement& one : of_partition) {
+    Acknowledgement next{{one.offset(), one.offset() + 1}, VerdictOf(one.outcome())};
+    if (one.has_delay_ms()) next.delay_ms = one.delay_ms();
+    if (!list.empty() && list.back().offsets.end == one.offset() &&
+        list.back().verdict == next.verdict && list.back().delay_ms == next.delay_ms) {
+      ++list.back().offsets.end;
+    } else {
+      list.push_back(next);
+    }
+  }
+  const bool renews = list.front().verdict == Verdict::kRenew;
+  (renews ? renewals_ : unanswered_) += of_partition.size();
+  line_.leaders.Acknowledge(
+      std::move(request),
+      line_.Then<Result<Acknowledged>>([this, sent = std::move(of_partition), origin, renews,
+                                        sent_at = Now()](const Result<Acknowledged>& answer) {
+        (renews ? renewals_ : unanswered_) -= sent.size();
+        OnAcknowledged(sent, origin, sent_at, answer);
+      }));
+}
+
+void QueueWorker::OnAcknowledged(const Settlements& sent, Origin origin, TimePoint sent_at,
+                                 const Result<Acknowledged>& answer) {
+  std::set<int64_t> not_held;
+  for (const OffsetRange& range : answer.ok() ? answer->not_held : std::vector<OffsetRange>()) {
+    for (int64_t offset = range.first; offset < range.end; ++offset) not_held.insert(offset);
+  }
+  const bool has_moved = !answer.ok() && (answer.error().code == ErrorCode::kNotLeader ||
+                                          answer.error().code == ErrorCode::kUnknownTopic);
+  for (const v1::Settlement& one : sent) {
+    const bool is_lost = has_moved || not_held.contains(one.offset());
+    if (origin == Origin::kClient) {
+      v1::ReceiveResponse::Settled& settled = *line_.outbox.add_settled();
+      *settled.mutable_settlement() = one;
+      if (answer.ok() && !is_lost) continue;
+      *settled.mutable_error() =
+          DetailOf(is_lost ? NotHeld() : answer.error(), nullptr, line_.shared.broker);
+      continue;
+    }
+    HeldDeliveries::Held* held = held_.Find(PlaceOf(one));
+    // It may have been settled and delivered again meanwhile.
+    if (one.outcome() != v1::Settlement::RENEW || held == nullptr || held->locked_at > sent_at)
+      continue;
+    if (is_lost) {
+      Lose(PlaceOf(one), NotHeld());
+    } else if (answer.ok()) {
+      held->locked_at = sent_at;
+    }
+  }
+}
+
+void QueueWorker::Lose(const RecordPlace& place, const Error& why) {
+  held_.Erase(place);
+  v1::ReceiveResponse::Settled& settled = *line_.outbox.add_settled();
+  *settled.mutable_settlement() = SettlementOf(place, v1::Settlement::OUTCOME_UNSPECIFIED);
+  *settled.mutable_error() = DetailOf(why, nullptr, line_.shared.broker);
+}
+
+// ---- time ----
+
+void QueueWorker::OnTick() {
+  if (is_leaving_ || line_.queue.empty()) return;
+  if (Now() >= heartbeat_at_) Heartbeat();
+  feed_.OnTick();
+  if (held_.size() > 0) KeepLocks();
+}
+
+void QueueWorker::KeepLocks() {
+  using Held = HeldDeliveries::Held;
+  const auto queue = FindQueue(*line_.shared.broker.metadata(), line_.queue);
+  const QueueConfig config = queue == nullptr ? QueueConfig() : queue->config;
+  const int64_t lock_us = config.lock_ms * 1000;
+  const int64_t work_us = config.allows_renewal ? max_work_us_ : std::min(max_work_us_, lock_us);
+  const std::vector<RecordPlace> overdue = held_.OlderThan(&Held::since, AfterNow(-work_us));
+  for (const RecordPlace& place : overdue) {
+    Lose(place, {ErrorCode::kFailedPrecondition,
+                 "The record was not settled in time, and another worker may get it; renew it, or "
+                 "raise max_work_ms."});
+    overdue_.insert(place);
+  }
+  Send(SettlementsOf(overdue, v1::Settlement::RETRY), Origin::kNode);
+  if (!config.allows_renewal || renewals_ > kMaxInFlight) return;
+  const TimePoint stale = AfterNow(-std::min(lock_us / 3, kLongestRenewalUs));
+  const std::vector<RecordPlace> renewed = held_.OlderThan(&Held::locked_at, stale);
+  Send(SettlementsOf(renewed, v1::Settlement::RENEW), Origin::kNode);
+}
+
+void QueueWorker::Leave(std::optional<v1::Settlement::Outcome> outcome) {
+  if (std::exchange(is_leaving_, true) || line_.queue.empty()) return;
+  Settlements unseen;
+  const auto add_unseen = [&](const auto& deliveries) {
+    for (const v1::ReceiveResponse::Delivery& one : deliveries) {
+      held_.Erase(PlaceOf(one));
+      unseen.push_back(SettlementOf(PlaceOf(one), v1::Settlement::RETURN));
+    }
+  };
+  if (suspect_) add_unseen(suspect_->deliveries);
+  add_unseen(line_.outbox.deliveries());
+  line_.outbox.clear_deliveries();
+  Send(std::move(unseen), Origin::kNode);
+  if (!outcome) return;
+  Send(SettlementsOf(held_.OlderThan(&HeldDeliveries::Held::since, TimePoint::max()), *outcome),
+       Origin::kNode);
+  ++unanswered_;
+  line_.shared.broker.queues().Heartbeat(
+      {line_.queue, line_.worker_id, QueueHeartbeat::kLeaves},
+      line_.Then<QueueAssignment>([this](const QueueAssignment&) { --unanswered_; }));
+}
+
+}  // namespace jangada::server::grpc_api

@@ -1,0 +1,131 @@
+#include "server/grpc/queues/record_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/grpc/call/answer_cost.h"
+#include "server/grpc/call/convert.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+constexpr size_t kLargestDeliveryBytes = 256 << 20;
+
+/// Each batch is unpacked once. The records between the ranges are decoded for nothing, but a batch
+/// comes whole only if a good part of it is acquired.
+RecordFeed::Load LoadOf(const TopicPartition& where, const AcquiredRecords& acquired) {
+  RecordFeed::Load load{.is_suspect = acquired.is_suspect};
+  std::map<int64_t, int32_t> wanted;  // the deliveries of each offset
+  for (const AcquiredRange& range : acquired.ranges) {
+    for (int64_t at = range.offsets.first; at < range.offsets.end; ++at)
+      wanted[at] = range.deliveries;
+  }
+  for (const FetchedBatch& batch : acquired.batches) {
+    const Result<int64_t> end = EndOffsetOf(batch);
+    auto next = wanted.lower_bound(batch.base_offset);
+    while (end.ok() && next != wanted.end() && next->first < *end) {
+      const int64_t last = std::prev(wanted.lower_bound(*end))->first;
+      google::protobuf::RepeatedPtrField<v1::Record> records;
+      const Result<Appended> appended =
+          AppendRecords(batch, next->first, last + 1, SIZE_MAX, &records, kLargestDeliveryBytes);
+      const int64_t goes_on_at =
+          std::max(next->first + 1, appended.ok() ? appended->next_offset : 0);
+      for (v1::Record& record : records) {
+        const auto node = wanted.extract(record.offset());
+        if (node.empty()) continue;
+        load.bytes += record.ByteSizeLong();
+        v1::ReceiveResponse::Delivery& delivery = *load.deliveries.Add();
+        delivery.set_topic(where.topic);
+        delivery.set_partition(where.partition);
+        delivery.set_delivery_count(node.mapped());
+        *delivery.mutable_record() = std::move(record);
+      }
+      next = wanted.lower_bound(goes_on_at);
+    }
+  }
+  for (const auto& [offset, deliveries] : wanted) load.unreadable.push_back({where, offset});
+  return load;
+}
+
+}  // namespace
+
+void RecordFeed::Assign(const std::vector<AssignedPartitions>& assignment) {
+  std::map<TopicPartition, State> before = std::exchange(partitions_, {});
+  for (const AssignedPartitions& topic : assignment) {
+    for (const int32_t partition : topic.partitions) {
+      const auto known = before.find({topic.topic, partition});
+      partitions_[{topic.topic, partition}] =
+          known == before.end() ? State::kFailed : known->second;
+    }
+  }
+  OnTick();
+}
+
+void RecordFeed::OnTick() {
+  for (const auto& [where, state] : partitions_) {
+    if (state == State::kFailed) Watch(where);
+  }
+}
+
+void RecordFeed::Set(const TopicPartition& where, State state) {
+  const auto found = partitions_.find(where);
+  if (found == partitions_.end()) return;
+  found->second = state;
+  if (state == State::kHasRecords && std::ranges::count(turns_, where) == 0)
+    turns_.push_back(where);
+}
+
+void RecordFeed::Watch(const TopicPartition& where) {
+  if (!partitions_.contains(where) || line_.scope.cancellation->cancelled()) return;
+  Set(where, State::kWatched);
+  line_.leaders.Watch(line_.SeatAt(where),
+                      line_.Then<Result<bool>>([this, where](const Result<bool>& has_records) {
+                        if (has_records.ok() && !*has_records) return Watch(where);
+                        Set(where, has_records.ok() ? State::kHasRecords : State::kFailed);
+                      }));
+}
+
+void RecordFeed::Take(int32_t room) {
+  while (!turns_.empty() && !partitions_.contains(turns_.front())) turns_.pop_front();
+  if (is_taking_ || room <= 0 || turns_.empty()) return;
+  is_taking_ = true;
+  AnswerBudget::Share probe = line_.shared.consume_bytes.ShareOf(line_.admission.caller().host);
+  const int64_t pause_us = probe.TryResize(1) ? line_.pacer.DebtUs() : kMaxBackoffUs;
+  if (pause_us > 0) {
+    return RunAfter(std::min(pause_us, kMaxBackoffUs),
+                    line_.Then<>([this] { is_taking_ = false; }));
+  }
+  const TopicPartition where = std::move(turns_.front());
+  turns_.pop_front();
+  line_.leaders.Acquire(line_.SeatAt(where), room,
+                        line_.Then<Result<AcquiredRecords>>([this, where](auto acquired) {
+                          OnAcquired(where, std::move(acquired));
+                        }));
+}
+
+void RecordFeed::OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired) {
+  if (!acquired.ok() || acquired->has_more) {
+    Set(where, acquired.ok() ? State::kHasRecords : State::kFailed);
+  } else {
+    Watch(where);
+  }
+  if (!acquired.ok() || acquired->ranges.empty()) {
+    is_taking_ = false;
+    return;
+  }
+  const bool is_costly = IsCostlyToServe(acquired->batches, v1::RECORD_FORMAT_RECORDS);
+  size_t stored_bytes = 0;
+  for (const FetchedBatch& batch : acquired->batches) stored_bytes += batch.bytes.size();
+  auto hand_on = line_.Then<Load>([this, stored_bytes](Load load) {
+    is_taking_ = false;
+    line_.pacer.Charge(std::min(stored_bytes, load.bytes));
+    on_load_(std::move(load));
+  });
+  line_.shared.RunByCost(
+      is_costly, line_.scope.turn,
+      [where, acquired = *std::move(acquired), hand_on = std::move(hand_on)]() mutable {
+        hand_on(LoadOf(where, acquired));
+      });
+}
+
+}  // namespace jangada::server::grpc_api

@@ -1,0 +1,75 @@
+// QueueWorker: acts for one client of Queue.Receive. It stays listed at the queue's coordinator,
+// keeps the client supplied with records, renews their locks, and carries its settlements to the
+// partitions' leaders. On the stream's strand.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/grpc/queues/held_deliveries.h"
+#include "server/grpc/queues/record_feed.h"
+
+namespace jangada::server::grpc_api {
+
+class QueueWorker {
+ public:
+  static constexpr int32_t kMaxInFlight = 10'000;
+
+  /// `line` outlives the worker.
+  explicit QueueWorker(WorkerLine& line);
+
+  /// An error ends the stream.
+  Status Take(const v1::ReceiveRequest& request);
+  /// Asks for records if there is room. After each task of the strand.
+  void GoOn();
+  /// A few times a second.
+  void OnTick();
+  /// No more records are sent. Those that are held get `outcome`; nullopt: their locks stay, for
+  /// the client's next stream.
+  void Leave(std::optional<v1::Settlement::Outcome> outcome);
+
+  /// Why the stream must end.
+  const Status& failure() const { return failure_; }
+  /// Settlements that are not answered yet.
+  size_t unanswered() const { return unanswered_; }
+  bool is_taking() const { return feed_.is_taking(); }
+
+ private:
+  using Settlements = std::vector<v1::Settlement>;
+  enum class Origin : uint8_t { kClient, kNode };
+
+  Status Subscribe(const v1::ReceiveRequest::Subscribe& subscribe);
+  void Heartbeat();
+  void OnAssignment(const QueueAssignment& assignment);
+  void OnLoad(RecordFeed::Load load);
+  void Deliver(RecordFeed::Load load);
+  Status TakeSettlement(const v1::Settlement& settlement, Settlements& to_send);
+  void Send(Settlements settlements, Origin origin);
+  void SendToLeader(Settlements of_partition, Origin origin);
+  void OnAcknowledged(const Settlements& sent, Origin origin, TimePoint sent_at,
+                      const Result<Acknowledged>& answer);
+  void Lose(const RecordPlace& place, const Error& why);
+  void KeepLocks();
+
+  WorkerLine& line_;
+  RecordFeed feed_;
+  HeldDeliveries held_;
+  /// No longer held. They keep their room until the client settles them: it may hang.
+  std::set<RecordPlace> overdue_;
+  std::optional<RecordFeed::Load> suspect_;  // held, and sent once the client has nothing else
+  TimePoint alone_until_;                    // no record follows a suspect until then
+  QueueHeartbeat heartbeat_;
+  int32_t max_in_flight_ = 1;
+  int64_t max_work_us_ = 0;
+  TimePoint subscribed_at_;
+  TimePoint heartbeat_at_ = TimePoint::max();
+  size_t unanswered_ = 0;
+  size_t renewals_ = 0;  // that are under way
+  bool is_listed_ = false;
+  bool is_leaving_ = false;
+  Status failure_;
+};
+
+}  // namespace jangada::server::grpc_api

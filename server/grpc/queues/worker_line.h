@@ -1,0 +1,44 @@
+// WorkerLine: what the parts of one worker's stream share. All of them run on the stream's strand.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "server/grpc/log/quota_pacer.h"
+#include "server/grpc/queues/queue_leaders.h"
+
+namespace jangada::server::grpc_api {
+
+struct WorkerLine {
+  /// `its_post` runs a task on the strand, unless the stream has finished. Any thread may call a
+  /// copy of it at any time.
+  WorkerLine(ServiceContext& its_shared, const Admission& its_admission, const CallScope& its_scope,
+             std::function<void(Callback<>)> its_post)
+      : shared(its_shared), admission(its_admission), scope(its_scope), post(std::move(its_post)) {}
+
+  /// A callback for any thread that runs `function` on the strand.
+  template <class... Args, class F>
+  Callback<Args...> Then(F function) const {
+    return [post = post, function = std::move(function)](Args... args) mutable {
+      post([function = std::move(function), ... args = std::move(args)]() mutable {
+        function(std::move(args)...);
+      });
+    };
+  }
+  QueueSeat SeatAt(const TopicPartition& where) const { return {queue, worker_id, where}; }
+
+  ServiceContext& shared;
+  const Admission& admission;
+  const CallScope& scope;
+  const std::function<void(Callback<>)> post;
+  QueueLeaders leaders{shared, scope};
+  const QuotaPacer pacer{shared, admission, scope, quotas::Direction::kFetch};
+  std::string queue;
+  std::string worker_id;
+  /// What is to be said next, and the room that its records take.
+  v1::ReceiveResponse outbox;
+  AnswerBudget::Share outbox_share;
+};
+
+}  // namespace jangada::server::grpc_api
