@@ -1,9 +1,10 @@
 # What speaks gRPC or Protobuf is compiled by itself, with its heavy headers ready.
 add_library(jangada_client_grpc OBJECT
-  admin/auth.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/quotas.cc admin/recovery.cc
-  admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
-  consumer/group_member.cc consumer/join_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc rpc/fork_guard.cc
-  transactions/transaction_wire.cc wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc wire/wire.cc)
+  admin/auth.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/queues.cc admin/quotas.cc
+  admin/recovery.cc admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
+  consumer/group_member.cc consumer/join_stream.cc queues/receive_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc
+  rpc/fork_guard.cc transactions/transaction_wire.cc wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc
+  wire/wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
@@ -13,6 +14,7 @@ jangada_library(jangada_client
     consumer/group_consumer_impl.cc consumer/group_news.cc consumer/held_partitions.cc consumer/read_ahead.cc
     producer/batch_fit.cc producer/identity_source.cc producer/intake.cc producer/node_streams.cc producer/partition_queue.cc
     producer/partitioner.cc producer/producer.cc producer/producer_impl.cc
+    queues/delivery_ledger.cc queues/queue_worker.cc queues/worker_session.cc
     routing/metadata.cc routing/node_ring.cc rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
     transactions/open_transaction.cc transactions/transactional_producer.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
@@ -32,7 +34,8 @@ find_package(yaml-cpp REQUIRED)
 # What handles each record is optimised. The rest of the command line is cold.
 add_library(jangada_cli_records OBJECT
   cli/bench/bench.cc cli/bench/latency_percentiles.cc cli/commands/bench_consume_command.cc cli/commands/bench_produce_command.cc
-  cli/commands/consume_command.cc cli/commands/consume_in_group.cc cli/commands/consume_latest.cc cli/commands/produce_command.cc
+  cli/commands/consume_command.cc cli/commands/consume_in_group.cc cli/commands/consume_in_queue.cc
+  cli/commands/consume_latest.cc cli/commands/produce_command.cc
   cli/commands/produce_transaction.cc cli/commands/producing.cc cli/input/json_records.cc cli/input/latest_values.cc
   cli/input/line_source.cc cli/input/record_source.cc cli/output/json.cc cli/output/output.cc cli/output/record_format.cc
   cli/stop_signal.cc)
@@ -60,7 +63,8 @@ jangada_library(jangada_cli COLD
     cli/settings/profile.cc cli/settings/security_settings.cc cli/status/catch_up_watch.cc
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
-add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc)
+add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc
+  cli/commands/queue_command.cc cli/commands/queue_order_command.cc cli/commands/queue_waiting.cc cli/output/queue_report.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
 jangada_cold(jangada_cli_status jangada_grpc_headers)
 target_link_libraries(jangada_cli PRIVATE jangada_cli_records jangada_cli_status jangada_diagnosis)

@@ -21,6 +21,8 @@ namespace jangada::client {
 namespace {
 
 constexpr int kMaxMessageBytes = 64 << 20;
+/// Protobuf's own limit: a queue's records come unpacked, and may have expanded a thousandfold.
+constexpr int kMaxAnswerBytes = INT32_MAX;
 constexpr int kFirstReconnectMs = 50;
 constexpr int kMaxReconnectMs = 500;
 /// gRPC's name for this is the minimal backoff, but it is how long one connection attempt may take.
@@ -34,7 +36,7 @@ constexpr int64_t kProbeEveryUs = 3'000'000;
 
 std::shared_ptr<grpc::Channel> Dial(const std::string& address, const TlsSettings& tls) {
   grpc::ChannelArguments arguments;
-  arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
+  arguments.SetMaxReceiveMessageSize(kMaxAnswerBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kFirstReconnectMs);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMs);

@@ -107,6 +107,15 @@ class ExamplesTest(unittest.TestCase):
     def test_payments_of_the_python_producer_reach_both_consumers_though_a_node_dies(self):
         self.payments_flow("python")
 
+    def test_the_notifier_accepts_payments_and_rejects_one_without_an_account(self):
+        with harness.Cluster(nodes=1, settings=["shards=1", "groups.partitions=1"]) as cluster:
+            cluster.run("produce", "payments", "--create", "--value", "{}")
+            cluster.run("produce", "payments", "--key", "ana", "--value", "{}")
+            printed = subprocess.check_output(self.program("cpp", "payments_notifier") + [cluster.addresses(), "1"], timeout=60)
+            self.assertEqual(printed, b"ana {}\n")
+            queue = json.loads(cluster.run("queue", "describe", "notifiers", "-o", "json"))
+            self.assertEqual((queue["accepted_total"], queue["dead_total"]), (1, 1))
+
     def test_each_payment_is_settled_once_though_settlers_and_a_node_die(self):
         with workshop.three_nodes(self.folder / "nodes-settler") as cluster:
             def start(name, *words):

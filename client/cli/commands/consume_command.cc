@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/cli/commands/consume_in_group.h"
+#include "client/cli/commands/consume_in_queue.h"
 #include "client/cli/commands/consume_latest.h"
 #include "client/cli/input/start_position.h"
 #include "client/cli/output/json.h"
@@ -370,7 +371,7 @@ Status CheckOptions(const Context& context, const ConsumeOptions& options) {
   if (options.latest && (options.follow || options.count > 0 || !options.group.empty())) {
     return refuse("--latest excludes --follow, --count and --group; give one of them");
   }
-  if (options.latest && options.isolation != kReadCommitted) {
+  if (options.latest && IsolationOf(options) != Isolation::kReadCommitted) {
     return refuse("--latest reads committed records only; leave --isolation out");
   }
   if (options.incremental && options.group.empty()) return refuse("--incremental needs --group");
@@ -395,8 +396,9 @@ bool AwaitCluster(const Context& context, const ConsumeOptions& options) {
 }  // namespace
 
 Isolation IsolationOf(const ConsumeOptions& options) {
-  return options.isolation == kReadCommitted ? Isolation::kReadCommitted
-                                             : Isolation::kReadUncommitted;
+  return options.isolation.empty() || options.isolation == kReadCommitted
+             ? Isolation::kReadCommitted
+             : Isolation::kReadUncommitted;
 }
 
 Status PrintRanges(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
@@ -424,9 +426,11 @@ Status ConsumeCommand(const Context& context, ConsumeOptions options) {
   std::set<std::string> named;
   std::erase_if(options.topics,
                 [&named](const std::string& topic) { return !named.insert(topic).second; });
+  if (!options.queue.empty()) TRY(CheckOptionsForQueue(options));
   TRY(CheckOptions(context, options));
   TRY(RecordFormat::Parse(options.format));
-  TRY_ASSIGN(const StartPosition from, ParseStartPosition(options.from));
+  TRY_ASSIGN(const StartPosition from,
+             ParseStartPosition(options.from.empty() ? "beginning" : options.from));
   TRY_ASSIGN(const StartPosition until,
              ParseStartPosition(options.until.empty() ? "end" : options.until));
   const bool is_endless = options.follow && options.count == 0;
@@ -436,6 +440,7 @@ Status ConsumeCommand(const Context& context, ConsumeOptions options) {
     TRY_ASSIGN(const auto numbers, PartitionsOf(context, topic, options.partitions));
     for (const int32_t number : numbers) partitions.push_back({topic, number});
   }
+  if (!options.queue.empty()) return PrintInQueue(context, options);
   const bool from_beginning = from.kind == Kind::kBeginning;
   ReadRanges ranges;
   if (is_endless && options.group.empty() && (from_beginning || from.kind == Kind::kEnd)) {

@@ -18,14 +18,15 @@ inline constexpr const char* kReadCommitted = "read-committed";
 struct ConsumeOptions {
   std::vector<std::string> topics;
   std::string group;  // empty: none
+  std::string queue;  // empty: none
   bool incremental = false;
-  std::string from = "beginning";
+  std::string from;                 // empty: the beginning
   std::string until;                // empty: the end, as it is at the start
   std::vector<int32_t> partitions;  // none: all
   int64_t count = 0;                // 0: no limit
   bool follow = false;
-  std::string format;  // empty: %v\n
-  std::string isolation = kReadCommitted;
+  std::string format;     // empty: %v\n
+  std::string isolation;  // empty: kReadCommitted
   bool latest = false;
   std::string max_memory = "512MiB";  // with `latest`
 };

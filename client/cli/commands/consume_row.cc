@@ -9,57 +9,67 @@ namespace jangada::client {
 namespace {
 
 std::vector<Option> ConsumeOptionRows(ConsumeOptions* options) {
-  return {{.names = "--from",
-           .value = "PLACE",
-           .target = &options->from,
-           .help = "beginning, end, an offset, -N (the last N offsets of each partition), an age "
-                   "such as 5m or 1h30m, a time such as 2026-11-22, '2026-11-22 14:30' (both "
-                   "local) or 2026-11-22T04:00:00Z, or @milliseconds since 1970"},
-          {.names = "--until",
-           .value = "PLACE",
-           .target = &options->until,
-           .help = "Where to stop, before that record; the same places",
-           .default_text = "the end, as it is at the start"},
-          PartitionOption(&options->partitions),
-          {.names = "--group",
-           .value = "GROUP",
-           .target = &options->group,
-           .help = "Join this consumer group: share the partitions with its members, begin at its "
-                   "offsets (at --from where it has none), and commit what was printed"},
-          {.names = "--incremental",
-           .target = &options->incremental,
-           .help = "With --group: give up only the partitions that move, as Kafka's consumers do "
-                   "with group.protocol=consumer; such a member may join beside Kafka's"},
-          {.names = "-n,--count",
-           .value = "N",
-           .target = &options->count,
-           .help = "Stop after N records; waits for them, and fails if they do not come within "
-                   "--timeout",
-           .at_least = 1},
-          {.names = "-f,--follow",
-           .target = &options->follow,
-           .help = "Print new records until interrupted"},
-          {.names = "--latest",
-           .target = &options->latest,
-           .help = "Print only the present value of each key, as key, tab and value, once all is "
-                   "read. Deleted keys and records without a key are left out. Each partition "
-                   "counts by itself"},
-          {.names = "--max-memory",
-           .value = "SIZE",
-           .target = &options->max_memory,
-           .help = "What --latest holds at most; a topic with more is read several times"},
-          {.names = "--isolation",
-           .value = "LEVEL",
-           .target = &options->isolation,
-           .help = "Whether records of open and aborted transactions are left out, or printed",
-           .one_of = {kReadCommitted, "read-uncommitted"}},
-          {.names = "--format",
-           .value = "FORMAT",
-           .target = &options->format,
-           .help = "%k key, %v value, %o offset, %n topic, %p partition, %t timestamp in ms, %T "
-                   "the same as "
-                   "a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
-           .default_text = "%v\\n"}};
+  return {
+      {.names = "--from",
+       .value = "PLACE",
+       .target = &options->from,
+       .help = "beginning, end, an offset, -N (the last N offsets of each partition), an age "
+               "such as 5m or 1h30m, a time such as 2026-11-22, '2026-11-22 14:30' (both "
+               "local) or 2026-11-22T04:00:00Z, or @milliseconds since 1970",
+       .default_text = "beginning",
+       .refuses_empty = true},
+      {.names = "--until",
+       .value = "PLACE",
+       .target = &options->until,
+       .help = "Where to stop, before that record; the same places",
+       .default_text = "the end, as it is at the start"},
+      PartitionOption(&options->partitions),
+      {.names = "--group",
+       .value = "GROUP",
+       .target = &options->group,
+       .help = "Join this consumer group: share the partitions with its members, begin at its "
+               "offsets (at --from where it has none), and commit what was printed"},
+      {.names = "--incremental",
+       .target = &options->incremental,
+       .help = "With --group: give up only the partitions that move, as Kafka's consumers do "
+               "with group.protocol=consumer; such a member may join beside Kafka's"},
+      {.names = "--queue",
+       .value = "QUEUE",
+       .target = &options->queue,
+       .help = "Work in this queue, which is created if need be: share the records with its "
+               "workers, accept each once it is written to stdout, and stop when none is waiting",
+       .refuses_empty = true},
+      {.names = "-n,--count",
+       .value = "N",
+       .target = &options->count,
+       .help = "Stop after N records; waits for them, and fails if they do not come within "
+               "--timeout",
+       .at_least = 1},
+      {.names = "-f,--follow",
+       .target = &options->follow,
+       .help = "Print new records until interrupted"},
+      {.names = "--latest",
+       .target = &options->latest,
+       .help = "Print only the present value of each key, as key, tab and value, once all is "
+               "read. Deleted keys and records without a key are left out. Each partition "
+               "counts by itself"},
+      {.names = "--max-memory",
+       .value = "SIZE",
+       .target = &options->max_memory,
+       .help = "What --latest holds at most; a topic with more is read several times"},
+      {.names = "--isolation",
+       .value = "LEVEL",
+       .target = &options->isolation,
+       .help = "Whether records of open and aborted transactions are left out, or printed",
+       .one_of = {kReadCommitted, "read-uncommitted"},
+       .default_text = kReadCommitted},
+      {.names = "--format",
+       .value = "FORMAT",
+       .target = &options->format,
+       .help = "%k key, %v value, %o offset, %n topic, %p partition, %t timestamp in ms, %T "
+               "the same as "
+               "a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
+       .default_text = "%v\\n"}};
 }
 
 }  // namespace
@@ -90,6 +100,7 @@ Command ConsumeRow() {
                    {"With everything that belongs to a record, as `produce --json` reads it",
                     "jangada consume events -o json"},
                    {"What is new since the last time", "jangada consume events --group audit"},
+                   {"Take one job", "jangada consume jobs --queue mailers --count 1"},
                    {"The present value of each key", "jangada consume customers --latest"},
                    {"One hour",
                     "jangada consume events --from 2026-11-22T04:00:00Z --until "

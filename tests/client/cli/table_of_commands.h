@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/queue_command.h"
 
 namespace jangada::client {
 
@@ -12,10 +13,11 @@ inline Command WholeTable() {
   return {
       .name = "jangada",
       .about = "",
-      .commands = {CausesRow(), TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(),
-                   ClusterCommands(), PartitionCommands(), GroupCommands(), TransactionCommands(),
-                   NodeCommands(), ConfigCommands(), UserCommands(), AclCommands(), LogLevelRow(),
-                   WaitRow(), RecoverRow(), BenchCommands(), ProfileCommands(), WhoAmIRow()}};
+      .commands = {CausesRow(),     TopicCommands(),       ProduceRow(),        ConsumeRow(),
+                   OffsetsRow(),    ClusterCommands(),     PartitionCommands(), GroupCommands(),
+                   QueueCommands(), TransactionCommands(), NodeCommands(),      ConfigCommands(),
+                   UserCommands(),  AclCommands(),         LogLevelRow(),       WaitRow(),
+                   RecoverRow(),    BenchCommands(),       ProfileCommands(),   WhoAmIRow()}};
 }
 
 /// Every command and group below `group`, with its path.

@@ -1,0 +1,25 @@
+// What a queue has left to do in some topics: tells `jangada consume --queue` when it may end.
+// Blocks; one thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "jangada/client.h"
+
+namespace jangada::client {
+
+struct QueueRest {
+  int64_t waiting = 0;
+  int64_t in_flight = 0;
+  bool is_complete = true;   // every partition has answered
+  std::string trouble = {};  // why it is not, or what holds up a partition
+};
+
+/// An error will last; those that may pass make it incomplete.
+Result<QueueRest> RestOfQueue(Client& client, const std::string& queue,
+                              const std::vector<std::string>& topics, int64_t timeout_ms);
+
+}  // namespace jangada::client

@@ -1,0 +1,120 @@
+"""`jangada queue` and `jangada consume --queue` against one node; run by cli_test.py."""
+
+import contextlib
+import os
+import signal
+import subprocess
+
+from tests.fixture.closed_cluster import ClosedCluster
+from tests.fixture.harness import Cluster, wait_until
+from tests.integration.cli_harness import Cli, CliTest
+
+SETTINGS = ["shards=1", "groups.partitions=1"]
+COPY = "errors.deadletterqueue.copy.record.enable"
+LETTERS = "errors.deadletterqueue.topic.name"
+LIMIT = "share.delivery.count.limit"
+PATIENCE = 60
+
+
+class QueueCommandsTest(CliTest):
+    """Each queue has the name of its first topic."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, settings=SETTINGS))
+        cls.cli = Cli(cls.cluster.addresses())
+
+    def described(self, queue):
+        return self.json("queue describe", queue)[0]
+
+    def work(self, queue, *words):
+        return self.table("consume", queue, "--queue", queue, "--timeout", str(PATIENCE), *words).splitlines()
+
+    def blocked_worker(self, queue, in_flight):
+        """A worker that follows, whose stdout is a full pipe; and the pipe's other end."""
+        reading, writing = os.pipe()
+        os.set_blocking(writing, False)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(writing, bytes(4096))
+        os.set_blocking(writing, True)
+        process = self.enterContext(subprocess.Popen(
+            self.cli.words(["consume", queue, "--queue", queue, "--follow"]), stdout=writing, env=self.cli.environment))
+        self.addCleanup(process.kill)
+        os.close(writing)
+        wait_until(lambda: self.described(queue)["in_flight"] == in_flight, PATIENCE, "the worker to hold the records")
+        return process, self.enterContext(os.fdopen(reading, "rb"))
+
+    def test_a_queue_is_created_altered_worked_reset_and_deleted(self):
+        jobs, more, letters = self.topic(records=5), self.topic(partitions=2, records=3), self.topic()
+        self.refused(3, "there is no topic 'nowhere'", "queue", "create", jobs, "nowhere", "--set", f"{LIMIT}=2")
+        self.refused(2, "for an offset", "queue", "create", jobs, jobs, "--from", "3")
+        self.refused(3, jobs, "queue", "alter", jobs, "--set", f"{LIMIT}=2")
+        self.assertEqual(self.table("queue create", jobs, jobs, "--dead-letters", letters),
+                         f"created queue {jobs}, which reads {jobs}\n")
+        self.assertEqual(self.described(jobs)["settings"][COPY], "true")
+        self.assertEqual(self.json("queue create", jobs, jobs, more, "--from", "end")[0]["added_topics"], [more])
+        self.table("queue alter", jobs, "--set", f"{COPY}=false", "--set", "share.retry.backoff.ms=2s")
+        self.assertEqual(self.json("queue alter", jobs, "--dead-letters", letters)[0]["set"], {LETTERS: letters})
+        self.refused(2, "has no setting 'colour'", "queue", "alter", jobs, "--set", "colour=red")
+        self.assertRegex(self.table("queue describe", jobs), rf"(?s){jobs} +0 +0 +5 +5 +0 +0 +0 .*backoff.ms +2000")
+
+        self.assertEqual(self.work(jobs, "--count", "2", "--format", "%o\\n"), ["0", "1"])
+        table, listed = self.both("queue list")
+        self.assertRegex(table, rf"\n{jobs} +\S+ +0 +3 +0 +0 +0 ")
+        self.assertIn((jobs, 3, 2), [(one["queue"], one["waiting"], one["accepted_total"]) for one in listed["queues"]])
+        self.assertEqual([one["offset"] for one in self.json("consume", jobs, "--queue", jobs)], [2, 3, 4])
+        self.assertEqual(self.work(jobs), [])
+        self.assertEqual(self.cli.run("consume", jobs, "--queue", jobs, "--count", "1", "--timeout", "300ms").code, 4)
+
+        self.assertRegex(self.table("queue reset", jobs, jobs, "--to", "1", "--dry-run"), rf"{jobs} +0 +1 +5 +-4\n")
+        self.refused(2, "an offset belongs to one topic", "queue", "reset", jobs, "--to", "1")
+        declined = self.cli.on_a_terminal("queue", "reset", jobs, "--to", "1h", typed=b"n\n")
+        self.assertIn("nothing was done", declined.out)
+        self.assertEqual(self.described(jobs)["waiting"], 0)
+        [reset] = self.json("queue reset", jobs, "--to", "beginning")
+        self.assertEqual([one["offset"] for one in reset["partitions"]], [0, 0, 0])
+        self.assertEqual(len(self.work(jobs, more)), 8)
+        self.assertEqual(self.json("queue delete", jobs), [{"queue": jobs, "deleted": True}])
+        self.refused(3, jobs, "queue", "describe", jobs)
+
+    def test_a_signal_or_a_closed_pipe_costs_no_delivery_and_dead_records_are_redriven(self):
+        jobs = self.topic(records=4)
+        self.table("queue create", jobs, jobs, "--set", f"{LIMIT}=1")
+        worker, _ = self.blocked_worker(jobs, 4)
+        self.assertIn("WORKER", self.table("queue describe", jobs))
+        self.refused(5, "has workers", "queue", "delete", jobs)
+        worker.terminate()
+        self.assertEqual(worker.wait(PATIENCE), 0)
+        worker, pipe = self.blocked_worker(jobs, 4)
+        pipe.close()
+        self.assertEqual(worker.wait(PATIENCE), -signal.SIGPIPE)
+        left = self.described(jobs)
+        self.assertEqual((left["waiting"], left["dead_total"], left["workers"]), (4, 0, []))
+
+        self.blocked_worker(jobs, 4)[0].kill()
+        wait_until(lambda: self.described(jobs)["dead"] == 4, PATIENCE, "the records to be dead")
+        self.table("topic trim", jobs, "--before", "2")
+        [redriven] = self.json("queue redrive", jobs)[0]["partitions"]
+        self.assertEqual((redriven["redriven"], redriven["gone_offsets"]), (2, [{"first": 0, "last": 1}]))
+        self.assertRegex(self.table("queue redrive", jobs), rf"{jobs} +0 +0 +0 +0 +-\n")
+        self.assertEqual(self.work(jobs), ["record 2", "record 3"])
+        self.table("queue delete", jobs)
+
+    def test_options_without_a_meaning_in_a_queue_are_refused(self):
+        for words in (["--from", "beginning"], ["--until", "end"], ["--group", "g"], ["--incremental"], ["--latest"],
+                      ["--partition", "0"], ["--isolation", "read-committed"]):
+            ran = self.cli.run("consume", "jobs", "--queue", "q", *words)
+            self.assertEqual(ran.code, 2, ran)
+            self.assertRegex(ran.err, f"--queue excludes .*{words[0]}")
+
+    def test_a_worker_logs_in_over_tls_and_needs_the_right_on_its_queue(self):
+        with ClosedCluster(nodes=1, settings=SETTINGS) as cluster:
+            alice = cluster.user("alice")
+            cluster.allow(alice, "--consumer", "--topic", "jobs", "--group", "hers")
+            cluster.run("produce", "jobs", "--create", "--value", "one")
+            ran = cluster.run_as(alice, "consume", "jobs", "--queue", "hers", "--timeout", str(PATIENCE))
+            self.assertEqual((ran.returncode, ran.stdout), (0, "one\n"), ran.stderr)
+            ran = cluster.run_as(alice, "consume", "jobs", "--queue", "other", "--follow")
+            self.assertEqual((ran.returncode, ran.stdout), (5, ""), ran.stderr)
+            self.assertIn("'read' on", ran.stderr)
