@@ -77,10 +77,10 @@ size_t BufferBytes(const GrpcServerOptions& options) {
                     kFewestMessages * options.max_message_bytes, enough);
 }
 
-/// An address's throttled streams may fill a quarter of its server's buffers.
+/// An address's throttled streams may fill half of its server's buffers.
 size_t ParkingPlacesOfAddress(const GrpcServerOptions& options) {
   constexpr size_t kFewest = 4;
-  return std::max(kFewest, BufferBytes(options) / 4 / grpc_api::ParkingPlaces::kBytesOfPlace);
+  return std::max(kFewest, BufferBytes(options) / 2 / grpc_api::ParkingPlaces::kBytesOfPlace);
 }
 
 void SetLimits(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
@@ -95,19 +95,18 @@ void SetLimits(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              kMinClientPingMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
-  builder.SetResourceQuota(grpc::ResourceQuota().Resize(BufferBytes(options)));
 }
 
 /// Gets every call of one server, and answers those of an unknown method with UNIMPLEMENTED.
 class AllServices final : public grpc::CallbackGenericService {
  public:
   AllServices(const grpc_api::Router& router, grpc_api::Health& health,
-              grpc_api::ReflectionProxy& reflection)
-      : router_(router), health_(health), reflection_(reflection) {}
+              grpc_api::ReflectionProxy& reflection, Windows windows)
+      : router_(router), health_(health), reflection_(reflection), windows_(windows) {}
 
   grpc::ServerGenericBidiReactor* CreateReactor(
       grpc::GenericCallbackServerContext* context) override {
-    if (auto* call = router_.Serve(*context)) return call;
+    if (auto* call = router_.Serve(*context, windows_ == Windows::kNarrow)) return call;
     if (auto* call = health_.Serve(context->method())) return call;
     if (auto* call = reflection_.Serve(context->method())) return call;
     return CallbackGenericService::CreateReactor(context);
@@ -117,6 +116,7 @@ class AllServices final : public grpc::CallbackGenericService {
   const grpc_api::Router& router_;
   grpc_api::Health& health_;
   grpc_api::ReflectionProxy& reflection_;
+  const Windows windows_;
 };
 
 }  // namespace
@@ -129,7 +129,7 @@ struct GrpcServer::Impl {
                .pending = descriptors::Current().pending_grpc,
                .table = options.connections}) {}
 
-  Status AddServer();
+  Status AddServer(const grpc::ResourceQuota& buffers, Windows windows);
   grpc_api::WatchedGroups Watched() const {
     const std::lock_guard lock(watched);
     return lag_watch ? lag_watch->groups() : grpc_api::WatchedGroups();
@@ -151,12 +151,14 @@ struct GrpcServer::Impl {
   std::thread stopper;  // gRPC's shutdown blocks
 };
 
-Status GrpcServer::Impl::AddServer() {
+Status GrpcServer::Impl::AddServer(const grpc::ResourceQuota& buffers, Windows windows) {
   grpc::ServerBuilder builder;
   SetLimits(shared.options, builder);
-  port.AddTo(builder, shared.options.tls, GrpcPortKind::kClient);
+  builder.SetResourceQuota(buffers);
+  port.AddTo(builder, shared.options.tls, GrpcPortKind::kClient, windows);
   if (!reflection) reflection.emplace(router.TakeListed());
-  builder.RegisterCallbackGenericService(&services.emplace_back(router, health, *reflection));
+  builder.RegisterCallbackGenericService(
+      &services.emplace_back(router, health, *reflection, windows));
   builder.SetOption(std::make_unique<grpc::HealthCheckServiceServerBuilderOption>(nullptr));
   std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
   if (server == nullptr) {
@@ -193,7 +195,12 @@ GrpcServer::~GrpcServer() { Shutdown(0); }
 Status GrpcServer::Start(const std::string& address) {
   CHECK(impl_->servers.empty());
   TRY(OpenAt(address, &impl_->front));
-  while (impl_->servers.size() < kServers) TRY(impl_->AddServer());
+  for (size_t i = 0; i < kServers; ++i) {
+    grpc::ResourceQuota buffers;  // twins share them
+    buffers.Resize(BufferBytes(impl_->shared.options));
+    TRY(impl_->AddServer(buffers, Windows::kWide));
+    TRY(impl_->AddServer(buffers, Windows::kNarrow));
+  }
   impl_->port.Start();
   if (const int64_t every_us = impl_->shared.options.group_lag_every_us; every_us > 0) {
     const std::lock_guard lock(impl_->watched);

@@ -27,12 +27,6 @@ constexpr troubles::Trouble kFull = {
     .impact = "clients hold all that its limits of open files and of memory leave for them",
     .next = "find the client that leaks them, or raise the limit (ulimit -n, LimitNOFILE)"};
 
-/// 0: `fd` is no socket.
-ino_t SocketOf(int fd) {
-  struct stat file{};
-  return fstat(fd, &file) == 0 && S_ISSOCK(file.st_mode) ? file.st_ino : 0;
-}
-
 }  // namespace
 
 bool ConnectionTable::Admit(int fd, Port port, const FarEnd& far_end) {

@@ -16,6 +16,7 @@ using NewConnection = experimental::ExternalConnectionAcceptor::NewConnectionPar
 
 /// The server of any further address follows from its hash.
 constexpr size_t kMaxDealtAddresses = 4096;
+constexpr int kNarrowWindowBytes = 512 << 10;
 
 /// gRPC does not report the end of a handshake; a connection's first call proves it. This factory
 /// sees every call and intercepts none.
@@ -44,11 +45,16 @@ class WithoutReflection final : public grpc::ServerBuilderOption {
 
 }  // namespace
 
-void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortKind kind) {
+void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortKind kind,
+                     Windows windows) {
   builder.SetOption(std::make_unique<WithoutReflection>());
   // gRPC would expand a message without a bound, to a thousand times what its quota counts.
   builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
-  Server& server = servers_.emplace_back();
+  if (windows == Windows::kNarrow) {
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kNarrowWindowBytes);
+  }
+  Server& server = (windows == Windows::kWide ? servers_ : narrow_servers_).emplace_back();
   constexpr auto kFromFd = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
   if (tls == nullptr || tls->mode(kind) == TlsMode::kTransition) {
     server.plaintext = builder.experimental().AddExternalConnectionAcceptor(
@@ -72,7 +78,8 @@ GrpcPort::Server& GrpcPort::ServerOf(int fd) {
   if (dealt_.size() < kMaxDealtAddresses) dealt_.try_emplace(end->first, dealt_.size());
   const auto dealt = dealt_.find(end->first);
   const size_t turn = dealt != dealt_.end() ? dealt->second : std::hash<std::string>()(end->first);
-  return servers_[turn % servers_.size()];
+  const bool is_wide = narrow_servers_.empty() || wide_.TryAdd(end->first, fd);
+  return (is_wide ? servers_ : narrow_servers_)[turn % servers_.size()];
 }
 
 void GrpcPort::Start() {

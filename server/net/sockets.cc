@@ -5,6 +5,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -126,6 +127,11 @@ Result<Listening> ListenOn(const std::string& host, uint16_t port) {
                error == EADDRINUSE
                    ? "port " + std::to_string(port) + " is in use by another process"
                    : std::strerror(error)};
+}
+
+ino_t SocketOf(int fd) {
+  struct stat file{};
+  return fstat(fd, &file) == 0 && S_ISSOCK(file.st_mode) ? file.st_ino : 0;
 }
 
 void SetOption(int fd, int level, int name, int value) {

@@ -2,6 +2,8 @@
 // and who is at the other end of a connection.
 #pragma once
 
+#include <sys/types.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -32,6 +34,9 @@ struct Listening {
 /// the reason alone: the machine has none of them, or one can't be had ("port 7092 is in use by
 /// another process").
 Result<Listening> ListenOn(const std::string& host, uint16_t port);
+
+/// Tells a socket from a later file with its descriptor; 0: the descriptor is no socket.
+ino_t SocketOf(int fd);
 
 void SetOption(int fd, int level, int name, int value);
 

@@ -20,6 +20,7 @@ from tests.server.grpc.raw_client import RawClient
 PATIENCE = 60
 MB = 1_000_000
 PRODUCE, API_VERSIONS = 0, 18
+LARGE_PRODUCE = field(2, field(1, b"bulk") + b"\x10\x00" + field(3, field(2, bytes(200_000))))
 
 
 def kafka_produce(size: int) -> bytes:
@@ -37,8 +38,9 @@ class ThrottledTest(unittest.TestCase):
     def wire(self) -> KafkaWire:
         return self.enterContext(contextlib.closing(KafkaWire(self.cluster.port("kafka"), self.cluster.admin)))
 
-    def client(self) -> RawClient:
-        return self.enterContext(contextlib.closing(RawClient(self.cluster.address(1), self.cluster.admin)))
+    def client(self, own_connection: bool = False) -> RawClient:
+        client = RawClient(self.cluster.address(1), self.cluster.admin, own_connection)
+        return self.enterContext(contextlib.closing(client))
 
     def stream(self, client: RawClient, method: str, requests: list[bytes]) -> Any:
         answers = client.channel.stream_stream(f"/jangada.v1.Log/{method}")(
@@ -49,6 +51,15 @@ class ThrottledTest(unittest.TestCase):
     def resident_bytes(self) -> int:
         status = pathlib.Path(f"/proc/{self.cluster.pid(1)}/status").read_text()
         return 1024 * int(re.findall(r"RssAnon:\s*(\d+)", status)[0])
+
+    def await_full_windows(self) -> None:
+        sizes: list[int] = []
+
+        def has_settled() -> bool:
+            sizes.append(self.resident_bytes() // MB)
+            return len(sizes) > 10 and sizes[-1] <= sizes[-10]
+
+        wait_until(has_settled, PATIENCE, "the windows to be full", pause_seconds=0.1)
 
     def test_paused_kafka_connections_keep_no_buffers_of_their_address(self) -> None:
         self.cluster.run("quota", "set", "--for-client", "bulk", "--produce", "1KB")
@@ -87,30 +98,40 @@ class ThrottledTest(unittest.TestCase):
             self.addCleanup(self.enterContext(subprocess.Popen([*self.cluster.command(None), *words])).kill)
         streams = 'jangada_grpc_open_calls{service="Log",method="ProduceStream"}'
         wait_until(lambda: self.cluster.metric(streams) == producers, PATIENCE, "all streams")
-
-        def has_settled(sizes: list[int] = []) -> bool:  # noqa: B006
-            sizes.append(self.resident_bytes() // MB)
-            return len(sizes) > 10 and sizes[-1] <= sizes[-10]
-
-        wait_until(has_settled, PATIENCE, "the windows to be full", pause_seconds=0.1)
+        self.await_full_windows()
         self.assertLess((self.resident_bytes() - before) / producers, 2.5 * MB)
 
-    def test_streams_that_send_on_during_their_pauses_are_bounded_by_address_and_lose_nothing(self) -> None:
-        streams, most_parked, each = 40, 21, 12
+    def test_further_connections_of_an_address_park_little_and_are_never_ended(self) -> None:
+        wide, narrow = 16, 45
         self.cluster.run("quota", "set", "--for-client", "bulk", "--produce", "1KB")
-        request = field(2, field(1, b"bulk") + b"\x10\x00" + field(3, field(2, bytes(200_000))))
+        clients = [self.client(own_connection=True) for _ in range(wide + narrow)]
+        for client in clients:
+            client.call("Auth/WhoAmI")
+        before = self.resident_bytes()
+        calls = [self.stream(client, "ProduceStream", [LARGE_PRODUCE] * 15) for client in clients[wide:]]
+        for call in calls:
+            next(call)
+        self.await_full_windows()
+        self.assertLess((self.resident_bytes() - before) / narrow, 1.8 * MB)
+        self.cluster.run("quota", "delete", "--for-client", "bulk")
+        self.assertEqual([sum(1 for _ in call) for call in calls], [14] * narrow)
+
+    def test_streams_that_send_on_during_their_pauses_are_bounded_by_address_and_lose_nothing(self) -> None:
+        streams, most_parked, each = 55, 42, 10
+        self.cluster.run("quota", "set", "--for-client", "bulk", "--produce", "1KB")
 
         def send_all(client: RawClient) -> tuple[int, str]:
             acks = 0
             try:
-                for _ in self.stream(client, "ProduceStream", [request] * each):
+                for _ in self.stream(client, "ProduceStream", [LARGE_PRODUCE] * each):
                     acks += 1
             except grpc.RpcError as error:
                 return acks, error.code().name
             return acks, "OK"
 
         pool = concurrent.futures.ThreadPoolExecutor(streams)
-        calls = [pool.submit(send_all, self.client()) for _ in range(streams)]
+        client = self.client()
+        calls = [pool.submit(send_all, client) for _ in range(streams)]
         wait_until(lambda: sum(call.done() for call in calls) >= streams - most_parked, PATIENCE, "the refusals")
         self.cluster.run("quota", "delete", "--for-client", "bulk")
         ends = [call.result(PATIENCE) for call in calls]

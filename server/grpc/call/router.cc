@@ -18,8 +18,10 @@ void Router::Add(const RpcRule& rule, Start start) {
   CHECK_MSG(is_first, rule.Path());
 }
 
-grpc::ServerGenericBidiReactor* Router::Serve(
-    const grpc::GenericCallbackServerContext& context) const {
+grpc::ServerGenericBidiReactor* Router::Serve(const grpc::GenericCallbackServerContext& context,
+                                              bool is_narrow) const {
+  const auto narrow = is_narrow ? narrow_by_path_.find(context.method()) : narrow_by_path_.end();
+  if (narrow != narrow_by_path_.end()) return narrow->second(shared_, context);
   const auto found = by_path_.find(context.method());
   return found == by_path_.end() ? nullptr : found->second(shared_, context);
 }

@@ -47,8 +47,10 @@ class Router {
                 void (Service::*handler)(UnaryCall*, const Request*, Response*)) {
     AddTyped<Request, Response>(std::bind_front(handler, service));
   }
+  /// `on_narrow`: if it is given, for calls on connections with narrow windows.
   template <class Request>
-  void AddStream(Start start) {
+  void AddStream(Start start, Start on_narrow = nullptr) {
+    if (on_narrow) narrow_by_path_[RuleOf(Request::descriptor()).Path()] = std::move(on_narrow);
     Add(RuleOf(Request::descriptor()), std::move(start));
   }
 
@@ -56,7 +58,8 @@ class Router {
   std::vector<std::unique_ptr<grpc::Service>> TakeListed() { return std::exchange(listed_, {}); }
 
   /// Starts a call. Null: no handler has its path.
-  grpc::ServerGenericBidiReactor* Serve(const grpc::GenericCallbackServerContext& context) const;
+  grpc::ServerGenericBidiReactor* Serve(const grpc::GenericCallbackServerContext& context,
+                                        bool is_narrow) const;
 
  private:
   template <class Request, class Response, class Handler>
@@ -73,6 +76,7 @@ class Router {
 
   ServiceContext& shared_;
   std::unordered_map<std::string, Start> by_path_;
+  std::unordered_map<std::string, Start> narrow_by_path_;
   std::vector<std::unique_ptr<grpc::Service>> listed_;
 };
 

@@ -318,7 +318,9 @@ void AddLogService(Router& router) {
   router.AddUnary(ServeProduce);
   router.AddUnary(ServeFetch);
   router.AddUnary(ServeListOffsets);
-  router.AddStream<v1::ProduceStreamRequest>(StartProduceStream);
+  router.AddStream<v1::ProduceStreamRequest>(
+      std::bind_front(StartProduceStream, /*is_narrow=*/false),
+      std::bind_front(StartProduceStream, /*is_narrow=*/true));
   router.AddStream<v1::ConsumeRequest>(StartConsume);
 }
 

@@ -44,8 +44,10 @@ grpc::Status TooFarAhead(ServiceContext& shared, const std::string& client) {
 class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
                                 public std::enable_shared_from_this<ProduceStreamCall> {
  public:
-  ProduceStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
+  ProduceStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
+                    bool is_narrow)
       : shared_(shared),
+        is_narrow_(is_narrow),
         intake_(shared, context),
         admission_(intake_.AdmitStream(v1::ProduceStreamRequest())),
         scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
@@ -111,6 +113,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void FinishIfOver();
 
   ServiceContext& shared_;
+  const bool is_narrow_;
   Intake intake_;
   const Admission admission_;
   CallScope scope_;  // constant after construction
@@ -320,7 +323,7 @@ void ProduceStreamCall::GoOn(bool has_just_read) {
     if (pausing_ && !early_.ParkIfFull()) return EndThrottled();
     const bool room = bytes_ < shared_.options.max_stream_bytes_in_flight &&
                       requests_ < kMaxStreamRequestsInFlight;
-    if (pausing_ ? early_.is_parked() : !room) return;
+    if (pausing_ ? is_narrow_ || early_.is_parked() : !room) return;
     if (pausing_ || early_.empty()) {
       if (!half_closed_ && !std::exchange(reading_, true)) StartRead(&arriving_);
       return;
@@ -432,8 +435,8 @@ void ProduceStreamCall::FinishIfOver() {
 }  // namespace
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProduceStream(
-    ServiceContext& shared, const grpc::CallbackServerContext& context) {
-  auto call = std::make_shared<ProduceStreamCall>(shared, context);
+    bool is_narrow, ServiceContext& shared, const grpc::CallbackServerContext& context) {
+  auto call = std::make_shared<ProduceStreamCall>(shared, context, is_narrow);
   call->Begin(call);
   return call.get();
 }

@@ -10,8 +10,9 @@
 
 namespace jangada::server::grpc_api {
 
-/// The reactor ends itself.
+/// The reactor ends itself. `is_narrow`: its connection's windows let it park little while it
+/// pauses for its quota, so it needs none of the ParkingPlaces.
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProduceStream(
-    ServiceContext& shared, const grpc::CallbackServerContext& context);
+    bool is_narrow, ServiceContext& shared, const grpc::CallbackServerContext& context);
 
 }  // namespace jangada::server::grpc_api

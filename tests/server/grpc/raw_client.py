@@ -71,10 +71,11 @@ class Stream:
 
 
 class RawClient:
-    def __init__(self, address: str, who: Identity) -> None:
+    def __init__(self, address: str, who: Identity, own_connection: bool = False) -> None:
         files = [who.ca_file, *([who.tls_dir / "tls.key", who.tls_dir / "tls.crt"] if who.tls_dir else [])]
         credentials = grpc.ssl_channel_credentials(*(file.read_bytes() for file in files if file))
-        self.channel = grpc.secure_channel(address, credentials, [("grpc.enable_http_proxy", 0)])
+        options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", int(own_connection))]
+        self.channel = grpc.secure_channel(address, credentials, options)
         self.metadata: dict[str, str] = {}
         if who.password_file:
             token = self.call("Auth/Login", user=who.name, password=who.password_file.read_text()).token
