@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "base/uuid.h"
+#include "server/groups/consumer_protocol.h"
 #include "server/groups/group.h"
 
 namespace jangada::server::groups {
@@ -36,6 +37,16 @@ bool NamesOneTwice(const std::vector<GroupProtocol>& protocols) {
   return !std::all_of(protocols.begin(), protocols.end(), [&names](const GroupProtocol& protocol) {
     return names.insert(protocol.name).second;
   });
+}
+
+/// Whether a static member may keep the assignment of its former self. As with Kafka, a Kafka
+/// client always does. The data of a gRPC member names its topics and the numbers of their
+/// partitions.
+bool ReadsTheSame(const MemberRecord& former, const JoinGroup& request) {
+  if (request.protocol_type != kGrpcProtocolType || former.protocols.empty()) return true;
+  const auto before = DecodeSubscription(former.protocols.front().metadata);
+  const auto now = DecodeSubscription(request.protocols.front().metadata);
+  return !before || !now || (before->topics == now->topics && before->user_data == now->user_data);
 }
 
 }  // namespace
@@ -181,6 +192,7 @@ void Group::ReplaceStatic(JoinGroup request, int64_t now_us, Callback<JoinedGrou
   if (member.syncing) {
     std::exchange(member.syncing, nullptr)(SyncedGroup{.error = GroupError::kFencedInstance});
   }
+  const bool reads_the_same = ReadsTheSame(member.says, request);
   node.key() = MakeMemberId(request, random_);
   member.says.member_id = node.key();
   statics_[*request.instance_id] = node.key();
@@ -188,7 +200,7 @@ void Group::ReplaceStatic(JoinGroup request, int64_t now_us, Callback<JoinedGrou
   UpdateMember(&member, std::move(request), now_us, std::move(done));
   const auto placed = members_.insert(std::move(node)).position;
 
-  if (state_ == GroupState::kStable && ChooseProtocol() == protocol_) {
+  if (state_ == GroupState::kStable && reads_the_same && ChooseProtocol() == protocol_) {
     return ReturnToStable(old_id, &placed->second, skip);
   }
   StartRebalance(RebalanceCause::kMemberRejoined, now_us, placed->first);

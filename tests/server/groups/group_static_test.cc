@@ -1,6 +1,7 @@
 // Static members: instances that come back under new ids.
 #include <algorithm>
 
+#include "server/groups/consumer_protocol.h"
 #include "tests/server/groups/group_bench.h"
 
 namespace jangada::server::groups::testing {
@@ -43,6 +44,21 @@ TEST(StaticMember, ReturnsUnderANewIdWithoutARebalanceAndKeepsItsPart) {
     EXPECT_EQ(bench.written.size(), records + 1);  // its new id outlives the coordinator
     EXPECT_EQ((*bench.Sync(**back))->assignment, "part of " + joined[i].member_id);
   }
+}
+
+TEST(StaticMember, OfTheGrpcApiThatReturnsWithOtherTopicsCausesARebalance) {
+  GroupBench bench;
+  const auto generation_with = [&bench](const std::string& topic) {
+    JoinGroup asks = GroupBench::AsksStatic("one");
+    asks.protocol_type = kGrpcProtocolType;
+    asks.protocols = {{"sticky", EncodeSubscription({.topics = {topic}})}};
+    const JoinedGroup joined = bench.Join(asks)->value();
+    bench.Sync(joined, {joined.member_id});
+    return joined.generation;
+  };
+  const int32_t first = generation_with("a");
+  EXPECT_EQ(generation_with("a"), first);
+  EXPECT_EQ(generation_with("b"), first + 1);
 }
 
 TEST(StaticMember, ThatHasForgottenItsIdIsToldToJoinAgain) {
