@@ -42,7 +42,8 @@ class PartitionShare {
     const size_t added = added_ + static_cast<size_t>(more);
     if (metadata_->partitions.live + added > limit_ - limit_ / 8 && IsRestricted() &&
         Held() + added > limit_ / 2) {
-      troubles::Note(kRefused, caller_.principal);
+      // One huge request is no trouble of the cluster.
+      if (Held() > limit_ / 4) troubles::Note(kRefused, caller_.principal);
       return Error{ErrorCode::kInvalidArgument,
                    "the cluster is near its limit of " + std::to_string(limit_) +
                        " partitions, and the topics of " + caller_.principal +

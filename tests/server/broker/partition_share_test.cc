@@ -55,6 +55,12 @@ TEST_F(PartitionShareTest, TheLastEighthIsClosedToAUserThatHoldsHalf) {
   EXPECT_TRUE(Of("User:greedy").Take("g.old", 68).ok()) << "it does not grow";
 }
 
+TEST_F(PartitionShareTest, OneHugeRequestIsNoTroubleOfTheCluster) {
+  const uint64_t before = troubles::Counts()["partitions_refused"];
+  EXPECT_FALSE(Of("User:modest").Take("m.huge", kLimit).ok());
+  EXPECT_EQ(troubles::Counts()["partitions_refused"], before);
+}
+
 TEST_F(PartitionShareTest, OthersMayUseIt) {
   EXPECT_TRUE(Of("User:modest").Take("m.new", 12).ok());
   EXPECT_TRUE(Of("User:ops").Take("g.new", 12).ok());
