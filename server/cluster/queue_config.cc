@@ -110,6 +110,11 @@ constexpr auto kSettings = std::to_array<Setting>({
 
 Error UnknownSetting(const std::string& name) {
   constexpr size_t kShownBytes = 100;
+  if (name.starts_with("consumer.")) {
+    return Invalid("'" + name.substr(0, kShownBytes) +
+                   "' cannot be set for one group; the nodes' options groups.consumer_* hold for "
+                   "all consumer groups");
+  }
   std::string known;
   for (const Setting& setting : kSettings) {
     known += (known.empty() ? "" : ", ") + std::string(setting.name);

@@ -153,7 +153,8 @@ void QueueStreamCall::OnRequest(const v1::ReceiveRequest& request) {
     if (const grpc::Status allowed = CheckAccess(); !allowed.ok())
       return End(allowed, std::nullopt);
   }
-  if (const Status taken = worker_->Take(request); !taken.ok()) Fail(taken.error());
+  if (const Status taken = worker_->Take(request); !taken.ok()) return Fail(taken.error());
+  if (request.detach()) End(grpc::Status::OK, std::nullopt);
 }
 
 grpc::Status QueueStreamCall::CheckAccess() const {
