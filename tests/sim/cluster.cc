@@ -37,7 +37,7 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
         std::make_unique<SimNode>(world, network_, reached, std::move(options), *this));
     nodes_.back()->SetDiskPace(swarm.disk);
     nodes_.back()->clock().SetDrift(swarm.drift_ppm[static_cast<size_t>(i) - 1]);
-    if (swarm.compaction.IsOn()) nodes_.back()->clock().Synchronize();
+    if (swarm.HasTrueClocks()) nodes_.back()->clock().Synchronize();
     if (checks_logs_) checker_.Watch(*nodes_.back());
     if (i <= swarm.seed_nodes) Enlist(NodeId(i));
   }

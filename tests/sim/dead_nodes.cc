@@ -20,6 +20,7 @@ std::set<NodeId> ChooseDead(Cluster& cluster, const Swarm& swarm, Random& random
       metadata->FindTopic(server::kTransactionsTopic) == nullptr ||
       (swarm.transactions.processors > 0 && metadata->FindTopic(server::kGroupsTopic) == nullptr);
   if (swarm.HasTransactions() && lacks_shards) return dead;
+  if (swarm.queues.IsOn() && metadata->FindTopic(server::kGroupsTopic) == nullptr) return dead;
   std::vector<std::vector<NodeId>> electorates;
   for (const GroupId group : metadata->StoredGroups()) {
     electorates.push_back(metadata->FindGroup(group)->replicas);

@@ -109,7 +109,7 @@ void Nemesis::HealAllBut(const std::set<NodeId>& dead) {
     node.SetDiskPace(DiskPace());
     node.SetLag(0);
     node.disk().Mend();
-    if (swarm_.compaction.IsOn()) node.clock().Synchronize();
+    if (swarm_.HasTrueClocks()) node.clock().Synchronize();
     if (!node.IsUp()) node.disk().GiveLogBack();
     node.Resume();
     if (dead.contains(id)) {
@@ -441,7 +441,7 @@ bool Nemesis::StrikeDisk(const Fault& fault, Random random) {
       return true;
     case FaultKind::kReadErrors: FailReads(cluster_, victim, random); return true;
     case FaultKind::kWallJump: {
-      if (swarm_.compaction.IsOn()) return SetWrongClock(random);
+      if (swarm_.HasTrueClocks()) return SetWrongClock(random);
       const auto by_ms = static_cast<int64_t>(random.Below(7'200'000)) - 3'600'000;
       node.clock().JumpWall(by_ms);
       return true;

@@ -19,6 +19,7 @@
 #include "tests/sim/leader_prober.h"
 #include "tests/sim/metadata_client.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/queue_workload.h"
 #include "tests/sim/recorder.h"
 #include "tests/sim/rot.h"
 #include "tests/sim/transaction_workload.h"
@@ -66,7 +67,8 @@ class SimRun final : public Judge {
                  }},
         transactions_(clients_, cluster_, nemesis_),
         groups_(clients_, cluster_, group_watch_),
-        compaction_(clients_, cluster_) {
+        compaction_(clients_, cluster_),
+        queues_(clients_, cluster_) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
         [this](const server::groups::Command& command) { group_watch_.OnCommand(command); });
@@ -111,7 +113,9 @@ class SimRun final : public Judge {
   bool SettleGroups();
   bool SettleTransactions();
   bool SettleCompaction();
+  bool SettleQueue();
   bool AwaitCleaning();
+  bool EndQueue();
   GroupId GroupOf(const server::TopicPartition& where);
   void CreateTopic(size_t number);
   std::vector<server::TopicPartition> Partitions() const { return PartitionsOf(swarm_.topics); }
@@ -132,6 +136,7 @@ class SimRun final : public Judge {
   TransactionWorkload transactions_;
   GroupWorkload groups_;
   CompactionWorkload compaction_;
+  QueueWorkload queues_;
   const std::vector<TopicPlan> topics_ = swarm_.AllTopics();
   size_t topics_made_ = 0;
   std::vector<std::unique_ptr<PartitionProducer>> producers_;
@@ -226,7 +231,8 @@ bool SimRun::Safety() {
   groups_.Start(&number);
   transactions_.Start();
   compaction_.Start();
-  if (swarm_.transactions.IsOn() || swarm_.compaction.IsOn() ||
+  queues_.Start();
+  if (swarm_.transactions.IsOn() || swarm_.compaction.IsOn() || swarm_.queues.IsOn() ||
       swarm_.group_protocols != GroupProtocols::kClassic) {
     FinalizeUpgrade(cluster_, world_.Stream(0x66696e616c));
   }
@@ -293,6 +299,7 @@ bool SimRun::Liveness() {
   groups_.Settle();
   transactions_.Settle();
   compaction_.Settle();
+  queues_.Settle();
   if (!Elect()) return false;
   // Clients go on for a while: everything must be served again.
   const auto acknowledged_by_all = [this](const std::vector<uint64_t>& before) {
@@ -324,7 +331,8 @@ bool SimRun::Liveness() {
                        [](const auto& producer) { return producer->IsIdle(); });
   });
   if (!idle) Fail("liveness", "a batch was not answered after everything was mended");
-  if (!idle || !SettleCompaction() || !SettleTransactions() || !SettleGroups()) return false;
+  if (!idle || !SettleCompaction() || !SettleQueue()) return false;
+  if (!SettleTransactions() || !SettleGroups()) return false;
   if (!Converge("on the nodes that live")) return false;
   if (dead.empty()) return true;
   nemesis_.HealAllBut({});
@@ -338,6 +346,24 @@ bool SimRun::SettleCompaction() {
   if (!served) Fail("liveness", "a compacted topic takes nothing: " + compaction_.WhoIsNotServed());
   compaction_.Finish();
   return served;
+}
+
+bool SimRun::SettleQueue() {
+  const bool served =
+      queues_.IsServed() || RunUntil(kConvergeUs, [this] { return queues_.IsServed(); });
+  if (!served) Fail("queue-stuck", "no job is accepted after everything was mended");
+  queues_.Finish();
+  return served;
+}
+
+bool SimRun::EndQueue() {
+  if (!swarm_.queues.IsOn()) return true;
+  // What the feeder has sent last may still be written.
+  if (!RunFor(swarm_.transactions.call_timeout_us + kNoticeUs)) return false;
+  queues_.BeginEnd();
+  const bool ended = RunUntil(kReadUs, [this] { return queues_.WhyNotEnded().empty(); });
+  if (!ended) Fail("queue-stuck", queues_.WhyNotEnded());
+  return ended;
 }
 
 /// Nobody writes any more, and all nodes run.
@@ -389,7 +415,7 @@ bool SimRun::SettleGroups() {
 }
 
 bool SimRun::End() {
-  if (world_.stopped() || !AwaitCleaning()) return false;
+  if (world_.stopped() || !AwaitCleaning() || !EndQueue()) return false;
   Consumer last(clients_, Partitions(), 1'000'000);
   bool read = false;
   last.ReadToTheEnd([&read] { read = true; });

@@ -385,6 +385,27 @@ void ChooseCompaction(Random random, bool faults, Swarm* swarm) {
   if (faults) AddCompactionFaults(random, swarm);
 }
 
+/// A queue, in a quarter of the worlds. From a stream of its own.
+void ChooseQueue(Random random, Swarm* swarm) {
+  if (!random.Chance(1, 4)) return;
+  const int32_t replicas = std::min(swarm->nodes, 3);
+  swarm->queues = {
+      .topics = {{"jobs", random.Chance(1, 3) ? 2 : 1, replicas, {}}, {"letters", 1, replicas, {}}},
+      .workers = static_cast<int>(random.Between(1, 4)),
+      .think_us = LogUniform(random, 50 * kMs, 300 * kMs),
+      .delivery_limit = static_cast<int64_t>(random.Between(2, 5)),
+      .max_locks = LogUniform(random, 8, 2'000),
+      .backoff_ms = random.Chance(1, 2) ? 0 : LogUniform(random, 10, 500),
+      .grows = random.Chance(1, 2),
+      .trims = random.Chance(1, 4),
+      .redrives = random.Chance(1, 4)};
+  // A run has only so many events.
+  swarm->think_us = std::max(swarm->think_us, 50 * kMs);
+  int64_t& timeout_us = swarm->transactions.call_timeout_us;
+  if (timeout_us == 0) timeout_us = LogUniform(random, 500 * kMs, 3 * kSecond);
+  if (swarm->groups == 0) swarm->config.groups.partitions = 1;
+}
+
 /// Scenes take the place of most other faults, which would break them off.
 void AddScenes(Random random, Swarm* swarm) {
   std::vector<Fault>& faults = swarm->faults;
@@ -453,6 +474,7 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   ChooseGroups(Random(seed * 0x9e3779b97f4a7c15 + 0x67726f757073), faults, &swarm);
   ChooseTransactions(Random(seed * 0x9e3779b97f4a7c15 + 0x74786e34), faults, &swarm);
   ChooseCompaction(Random(seed * 0x9e3779b97f4a7c15 + 0x636f6d70616374), faults, &swarm);
+  ChooseQueue(Random(seed * 0x9e3779b97f4a7c15 + 0x7175657565), &swarm);
   if (swarm.theme == Theme::kScenes) AddScenes(Random(later.Next()), &swarm);
   return swarm;
 }

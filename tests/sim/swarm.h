@@ -75,6 +75,7 @@ inline constexpr std::array<const char*, static_cast<size_t>(Theme::kCount)> kTh
 /// Where a theme is asked for, these stand for the worlds with such clients, of whatever theme.
 inline constexpr const char* kTransactionWorlds = "transactions";
 inline constexpr const char* kCompactionWorlds = "compaction";
+inline constexpr const char* kQueueWorlds = "queues";
 inline constexpr const char* kConsumerProtocolWorlds = "consumer-protocol";
 
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
@@ -144,6 +145,27 @@ struct CompactionPlan {
   std::vector<server::TopicPartition> Partitions() const { return PartitionsOf(topics); }
 };
 
+inline constexpr const char* kSimQueue = "workers";
+inline constexpr int64_t kSimLockMs = 1'000;
+
+/// A queue, with clients of its own. The wall clocks of its world are as those of a compacted one.
+struct QueuePlan {
+  std::vector<TopicPlan> topics;  // two or none
+  int workers = 0;
+  int64_t think_us = 0;
+  int64_t delivery_limit = 0;
+  int64_t max_locks = 0;
+  int64_t backoff_ms = 0;
+  // What its operator does.
+  bool grows = false;
+  bool trims = false;
+  bool redrives = false;
+
+  bool IsOn() const { return !topics.empty(); }
+  const TopicPlan& jobs() const { return topics.front(); }
+  const TopicPlan& letters() const { return topics.back(); }
+};
+
 /// What the members of groups speak. Where it is mixed, each of their processes chooses.
 enum class GroupProtocols : uint8_t { kClassic, kConsumer, kMixed };
 
@@ -193,9 +215,11 @@ struct Swarm {
   int64_t commit_every_us = 500'000;
   int64_t mishap_every_us = 5'000'000;  // a member leaves, dies or stands still; 0: never
 
-  TransactionPlan transactions;  // its call_timeout_us also holds for the clients of `compaction`
+  TransactionPlan transactions;  // its call_timeout_us also holds for the clients of the next two
   CompactionPlan compaction;
+  QueuePlan queues;
 
+  bool HasTrueClocks() const { return compaction.IsOn() || queues.IsOn(); }
   bool HasTransactions() const {
     return transactions.IsOn() || compaction.transactional_writers > 0;
   }
@@ -203,7 +227,7 @@ struct Swarm {
   bool HasTheme(const std::string& name) const;
   /// Whether partitions remember so few producers that they may forget any idle one.
   bool IsCrowded() const { return base.max_producers < 1'000; }
-  /// Those of `transactions` and `compaction` too, and kIdleTopic where scenes play.
+  /// Those of `transactions`, `compaction` and `queues` too, and kIdleTopic where scenes play.
   std::vector<TopicPlan> AllTopics() const;
   /// All that ever belong to the cluster: their ids are 1 to this.
   int machines() const { return nodes + replaced; }

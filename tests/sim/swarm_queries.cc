@@ -21,6 +21,7 @@ std::vector<TopicPlan> Swarm::AllTopics() const {
   std::vector<TopicPlan> all = topics;
   all.insert(all.end(), transactions.topics.begin(), transactions.topics.end());
   all.insert(all.end(), compaction.topics.begin(), compaction.topics.end());
+  all.insert(all.end(), queues.topics.begin(), queues.topics.end());
   if (theme == Theme::kScenes) all.push_back({.name = kIdleTopic, .configs = {}});
   return all;
 }
@@ -28,6 +29,7 @@ std::vector<TopicPlan> Swarm::AllTopics() const {
 bool Swarm::HasTheme(const std::string& name) const {
   if (name == kTransactionWorlds) return transactions.IsOn();
   if (name == kCompactionWorlds) return compaction.IsOn();
+  if (name == kQueueWorlds) return queues.IsOn();
   if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
   return name == kThemeNames[static_cast<size_t>(theme)];
 }
@@ -74,6 +76,12 @@ std::string Swarm::Describe() const {
            std::to_string(transactions.mishap_every_us / 1000) + " ms; a partition remembers " +
            std::to_string(base.max_producers) + " producers and " +
            std::to_string(base.max_recent_aborts) + " aborts\n";
+  }
+  if (queues.IsOn()) {
+    out += "  queue: " + std::to_string(queues.workers) + " workers, " +
+           std::to_string(queues.max_locks) + " locks, " + std::to_string(queues.delivery_limit) +
+           " deliveries" + (queues.grows ? ", grows" : "") + (queues.trims ? ", trims" : "") +
+           (queues.redrives ? ", redrives" : "") + "\n";
   }
   return out;
 }

@@ -1,0 +1,141 @@
+#include "tests/sim/queue_watch.h"
+
+#include <algorithm>
+
+#include "server/cluster/queue_config.h"
+#include "storage/record_batch/records.h"
+
+namespace jangada::sim {
+namespace {
+
+constexpr int64_t kSlackOfWrongClockMs = 2'000;
+
+int64_t NumberInHeader(const storage::Record& record, std::string_view name) {
+  const auto header = std::ranges::find(record.headers, name, &RecordHeader::key);
+  return header == record.headers.end() ? 0 : std::stoll(header->value.value_or(""));
+}
+
+bool Contains(server::OffsetRange range, int64_t offset) {
+  return range.first <= offset && offset < range.end;
+}
+
+/// Whether the leader that got `call` must know of `answer`.
+bool Follows(QueueWatch::Arrival call, const std::optional<QueueWatch::Arrival>& answer) {
+  return answer && call.at_us > answer->at_us && call.term >= answer->term;
+}
+
+}  // namespace
+
+QueueWatch::QueueWatch(ClientContext& context) : context_(context) {
+  const std::vector<Fault>& faults = context.swarm.faults;
+  if (std::ranges::find(faults, FaultKind::kWallJump, &Fault::kind) != faults.end()) {
+    slack_ms_ = kSlackOfWrongClockMs;
+  }
+}
+
+void QueueWatch::Fail(const char* rule, const server::TopicPartition& where, int64_t offset,
+                      const std::string& what) {
+  context_.judge.Fail(rule, "offset " + std::to_string(offset) + " of " + where.topic + "/" +
+                                std::to_string(where.partition) + " " + what);
+}
+
+void QueueWatch::OnAcquired(const server::TopicPartition& where, Arrival arrival,
+                            const server::AcquiredRecords& acquired) {
+  std::map<int64_t, storage::Record> records;
+  for (const server::FetchedBatch& batch : acquired.batches) {
+    auto decoded = storage::DecodeRecords(batch.bytes.view(), batch.base_offset).value();
+    for (storage::Record& record : decoded) records[record.offset] = std::move(record);
+  }
+  for (const server::AcquiredRange& range : acquired.ranges) {
+    if (range.deliveries > context_.swarm.queues.delivery_limit) {
+      Fail("delivery-limit", where, range.offsets.first, "is delivered too often");
+    }
+    for (int64_t offset = range.offsets.first; offset < range.offsets.end; ++offset) {
+      const auto record = records.find(offset);
+      if (record == records.end()) return Fail("job-missing", where, offset, "is in no batch");
+      OnDelivery(where, arrival, record->second);
+    }
+  }
+}
+
+void QueueWatch::OnDelivery(const server::TopicPartition& where, Arrival arrival,
+                            const storage::Record& record) {
+  const Job& job = jobs_[where.partition][record.offset];
+  if (Follows(arrival, job.accepted)) {
+    Fail("accepted-job-returns", where, record.offset, "is delivered after its acceptance");
+  }
+  const int64_t due_ms = std::max(NumberInHeader(record, server::kDeliverAtHeader),
+                                  Follows(arrival, job.released) ? job.retry_ms : 0);
+  if (due_ms > 0) context_.reached.Count(Rare::kDelayedJobDelivered);
+  if (const int64_t early_ms = due_ms - context_.NowMs(); early_ms > slack_ms_) {
+    Fail("early-job", where, record.offset, "comes " + std::to_string(early_ms) + " ms early");
+  }
+}
+
+void QueueWatch::OnAcknowledging(const server::AcknowledgeRecords& request) {
+  for (const server::Acknowledgement& one : request.acknowledgements) {
+    if (one.verdict != server::Verdict::kAccept) continue;
+    for (int64_t offset = one.offsets.first; offset < one.offsets.end; ++offset) {
+      jobs_[request.seat.where.partition][offset].may_be_accepted = true;
+    }
+  }
+}
+
+void QueueWatch::OnAcknowledged(const server::AcknowledgeRecords& request, Arrival arrival,
+                                const server::Acknowledged& answer) {
+  const Arrival answered{context_.world.now_us(), arrival.term};
+  if (!answer.not_held.empty()) context_.reached.Count(Rare::kLockLost);
+  for (const server::Acknowledgement& one : request.acknowledgements) {
+    for (int64_t offset = one.offsets.first; offset < one.offsets.end; ++offset) {
+      const auto has_it = [offset](server::OffsetRange range) { return Contains(range, offset); };
+      if (std::ranges::any_of(answer.not_held, has_it)) continue;
+      Job& job = jobs_[request.seat.where.partition][offset];
+      if (one.delay_ms && redrives_ == 0) {
+        job.released = answered;
+        job.retry_ms = NodeClock::kEpochMs + arrival.at_us / 1000 + *one.delay_ms;
+      }
+      if (one.verdict != server::Verdict::kAccept) continue;
+      if (job.accepted) Fail("accepted-twice", request.seat.where, offset, "is accepted twice");
+      job.accepted = answered;
+      ++acceptances_;
+    }
+  }
+}
+
+void QueueWatch::OnRedriving() {
+  ++redrives_;
+  for (auto& [partition, jobs] : jobs_) {
+    for (auto& [offset, job] : jobs) job.released.reset();
+  }
+}
+
+bool QueueWatch::IsFar(const storage::Record& job) const {
+  return NumberInHeader(job, server::kDeliverAtHeader) > context_.NowMs() + kFarDelayMs / 2;
+}
+
+void QueueWatch::AddLetter(const storage::Record& letter) {
+  context_.reached.Count(Rare::kDeadLetter);
+  const server::TopicPartition where{
+      context_.swarm.queues.jobs().name,
+      static_cast<int32_t>(NumberInHeader(letter, "__dlq.errors.partition"))};
+  const int64_t offset = NumberInHeader(letter, "__dlq.errors.offset");
+  Job& job = jobs_[where.partition][offset];
+  job.copy = letter.value;
+  // A crowded target forgets producers.
+  if (++job.letters > 1 + redrives_ && !context_.swarm.IsCrowded()) {
+    Fail("letter-doubled", where, offset, "has a dead letter too many");
+  }
+  if (job.accepted && redrives_ == 0) Fail("accepted-and-dead", where, offset, "has both fates");
+}
+
+void QueueWatch::JudgeJob(const server::TopicPartition& where, const storage::Record& record) {
+  const Job& job = jobs_[where.partition][record.offset];
+  if (job.letters == 0 && !job.may_be_accepted && !IsFar(record)) {
+    Fail("job-lost", where, record.offset, "is finished, but neither accepted nor a dead letter");
+  }
+  if (job.letters > 0 && job.copy != record.value) {
+    Fail("wrong-letter", where, record.offset, "has another value than its dead letter");
+  }
+}
+
+}  // namespace jangada::sim
