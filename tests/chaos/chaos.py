@@ -11,9 +11,10 @@ With --bank there are transactions in their place: money moves among 10,000 acco
 transactions is aborted, and every committed transfer must be there once.
 With --compact, transactions set and delete the keys of a compacted topic. Every reading and every copy is judged against a
 model, and there is one more class of faults: away, a node that is gone for longer than delete.retention.ms.
-With --everything all of these share one cluster with two more: python, plain records and a group through our Python package;
-and python-bank, a second bank through that package and stock librdkafka, which abort without a flush. Busy is paced, at ten
-times --rate. Slow links, lost answers and the procedures of the manual join the faults.
+With --everything all of these share one cluster with three more: python, plain records and a group through our Python package;
+python-bank, a second bank through that package and stock librdkafka, which abort without a flush; and queue, workers of both
+that accept, retry and reject jobs. Busy is paced, at ten times --rate.
+Slow links, lost answers and the procedures of the manual join the faults.
 """
 
 import argparse
@@ -68,7 +69,8 @@ def parse_arguments(arguments):
                      help="the workload of a compacted topic, in place of the others")
     who.add_argument("--everything", action="store_const", dest="workload", const="everything",
                      help="all workloads in one cluster, with slow links and procedures among the faults")
-    who.add_argument("--workload", choices=(*DEFAULT_WORKLOADS, "python", "python-bank", "both", "all"), default="all",
+    who.add_argument("--workload", choices=(*DEFAULT_WORKLOADS, "python", "python-bank", "queue", "both", "all"),
+                     default="all",
                      help="who writes and reads meanwhile; both: grpc and kafka; all: those and busy (default: all)")
     parser.add_argument("--rate", type=float,
                         help="records a second of each workload but busy (default: 300; with --everything 60)")

@@ -63,7 +63,7 @@ class PartsTest(unittest.TestCase):
 
     def test_everything_has_every_workload_and_every_class_of_faults(self):
         options = chaos.parse_arguments(["--everything"])
-        self.assertEqual(options.workloads, ("grpc", "kafka", "busy", "bank", "compact", "python", "python-bank"))
+        self.assertEqual(options.workloads, ("grpc", "kafka", "busy", "bank", "compact", "python", "python-bank", "queue"))
         self.assertLessEqual({*chaos.FAULTS, "away", "slow-link", "lost-answers", *PROCEDURES}, set(options.faults))
         self.assertTrue(all(chaos.stands_alone(word, 5) for word in PROCEDURES))
         topics = [topic for kind in chaos.KINDS.values() for topic in kind.topics]

@@ -12,9 +12,12 @@ import time
 
 from tests.chaos import compact_check
 from tests.chaos import copies
+from tests.chaos import queue_check
 from tests.chaos.lab import REPLICAS, LabError, retry
 from tests.chaos.network import CLIENTS, Network
 from tests.chaos.procedures import PROCEDURES
+
+DATE_SPREADS_SECONDS = 5  # until every node has heard what the others' clocks show
 
 
 @contextlib.contextmanager
@@ -334,15 +337,19 @@ def empty_disk(lab, chance):
 # ---- the rest ----
 
 def clock(lab, chance):
-    jumped = []
+    jumped, ahead, began = [], set(), time.time()
     for _ in range(chance.randint(1, 3)):
         number = chance.choice(sorted(lab.nodes))
         seconds = chance.choice([-86400, -3600, -30, -1, 1, 30, 3600, 86400])
         lab.nodes[number].clock.write_text(f"{seconds:+d}")
         jumped.append(f"{number}: {seconds:+d} s")
+        ahead |= {number} if seconds > 0 else set()
         hold(chance, 1.5, 3)
     for node in lab.nodes.values():
         node.clock.write_text("+0")
+    if len(ahead) > 1:
+        with open(lab.folder / queue_check.WRONG_DATES, "a") as spans:
+            print(round(1000 * began), round(1000 * (time.time() + DATE_SPREADS_SECONDS)), file=spans)
     return f"clock {', '.join(jumped)}"
 
 

@@ -9,7 +9,7 @@ import pathlib
 import subprocess
 from collections.abc import Callable
 
-from tests.chaos import bank_check, compact_check
+from tests.chaos import bank_check, compact_check, queue_check
 from tests.fixture import python_clients
 from tests.fixture.local_cluster import BIN
 
@@ -82,5 +82,7 @@ KINDS = {
                    judge_edn),
     "python-bank": Kind(bank_check.PYTHON_BANK.topics, functools.partial(python_command, "python_bank_client"),
                         "history-python-bank.txt", functools.partial(bank_check.judge, bank=bank_check.PYTHON_BANK)),
+    "queue": Kind(queue_check.TOPICS, functools.partial(python_command, "queue_client"), "history-queue.txt",
+                  queue_check.judge),
 }
 DEFAULT_WORKLOADS = ("grpc", "kafka", "busy")

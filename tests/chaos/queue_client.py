@@ -1,0 +1,145 @@
+"""The chaos lab's workload of a queue. A producer sends jobs, a fifth of them with a date. Workers of our Python
+package and of stock librdkafka accept, retry and reject them, and leave and come again. queue_check.py describes the
+history.
+"""
+
+import functools
+import itertools
+import logging
+import random
+import time
+from datetime import timedelta
+
+import confluent_kafka
+import jangada
+from confluent_kafka import AcknowledgeType
+
+from tests.chaos import queue_check, steering
+from tests.chaos.queue_check import JOBS, LETTERS, Job
+from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
+
+QUEUE = "chaos-workers"
+SETTINGS = {"errors.deadletterqueue.topic.name": LETTERS, "errors.deadletterqueue.copy.record.enable": "true",
+            "share.deliver.at.enable": "true", "share.record.lock.duration.ms": "10000"}
+WORKER_SECONDS = (5, 40)  # how long a worker stays
+IN_FLIGHT = 20
+
+
+class Workload:
+    def __init__(self, run: steering.Run) -> None:
+        self.run = run
+        self.client = jangada.Client(run.options.grpc)
+        self.client.create_queue(QUEUE, JOBS, configs=SETTINGS)
+
+    def keep_sending(self, chance: random.Random) -> None:
+        with jangada.Producer(self.client) as producer:
+            for number in itertools.count():
+                if self.run.closing.wait(chance.expovariate(self.run.options.rate)):
+                    return
+                delay = timedelta(milliseconds=chance.randrange(queue_check.LONGEST_DELAY_MS))
+                headers = jangada.deliver_at(delay) if number % 5 == 0 else {}
+                self.run.count("sent")
+                try:
+                    delivery = producer.send(JOBS, str(number), headers=headers)
+                except jangada.JangadaError:
+                    self.run.count("failed")
+                else:
+                    delivery.add_done_callback(functools.partial(self.on_sent, number))
+
+    def on_sent(self, number: int, delivery: jangada.Delivery) -> None:
+        if error := delivery.exception():
+            return self.run.count("unknown" if error.maybe_done else "failed")
+        written = delivery.result()
+        if written.offset >= 0:
+            self.run.record("sent", written.partition, written.offset, number)
+        self.run.count("acked")
+
+    def decide(self, job: Job, headers: dict[str, bytes | None], chance: random.Random) -> AcknowledgeType:
+        self.run.count("polled")
+        due_ms = int(headers.get("jangada-deliver-at") or 0)
+        if (early_ms := due_ms - round(1000 * time.time())) > 0:
+            self.run.record("early", *job, due_ms, early_ms)
+        [verdict] = chance.choices([AcknowledgeType.ACCEPT, AcknowledgeType.RELEASE, AcknowledgeType.REJECT], [12, 7, 1])
+        if verdict == AcknowledgeType.ACCEPT:
+            self.run.record("accepting", *job)
+        return verdict
+
+    def work_through_grpc(self, until: float, chance: random.Random) -> None:
+        settlements: dict[jangada.Settlement, Job] = {}
+        with jangada.Worker(self.client, QUEUE, JOBS, max_in_flight=IN_FLIGHT) as worker:
+            while time.monotonic() < until or settlements:
+                if time.monotonic() >= until:
+                    time.sleep(steering.PAUSE_SECONDS)
+                elif job := worker.poll(0.5):
+                    verdict = self.decide((job.partition, job.offset), dict(job.headers), chance)
+                    if verdict == AcknowledgeType.ACCEPT:
+                        settlements[job.ack()] = (job.partition, job.offset)
+                    else:
+                        (job.retry if verdict == AcknowledgeType.RELEASE else job.reject)()
+                for settlement in [one for one in settlements if one.done()]:
+                    self.on_settled(settlement, settlements.pop(settlement))
+
+    def on_settled(self, settlement: jangada.Settlement, job: Job) -> None:
+        try:
+            settlement.result()
+        except jangada.JangadaError:
+            return
+        self.run.record("accepted", *job)
+
+    def work_through_kafka(self, until: float, chance: random.Random) -> None:
+        worker = confluent_kafka.ShareConsumer({"bootstrap.servers": self.run.options.kafka, "group.id": QUEUE,
+                                                "share.acknowledgement.mode": "explicit", "log_level": 0})
+        try:
+            worker.subscribe([JOBS])
+            while time.monotonic() < until:
+                accepting = []
+                for message in worker.poll(0.5):
+                    job = (message.partition(), message.offset())
+                    verdict = self.decide(job, dict(message.headers() or ()), chance)
+                    worker.acknowledge(message, verdict)
+                    accepting += [job] if verdict == AcknowledgeType.ACCEPT else []
+                answered = {place.partition for place, error in worker.commit_sync().items() if error is None}
+                for job in accepting:
+                    if job[0] in answered:
+                        self.run.record("accepted", *job)
+        except confluent_kafka.KafkaException as error:
+            logging.warning("a worker ends: %s", error)
+        finally:
+            call_or_abandon(worker.close, CLOSE_SECONDS)
+
+    def keep_working(self, is_stock: bool, chance: random.Random) -> None:
+        work = self.work_through_kafka if is_stock else self.work_through_grpc
+        while not self.run.closed.wait(steering.PAUSE_SECONDS):
+            work(time.monotonic() + chance.uniform(*WORKER_SECONDS), chance)
+
+    def is_finished(self) -> bool:
+        queue = self.client.describe_queue(QUEUE)
+        if queue.waiting or queue.in_flight or queue.delayed or queue.hindrances:
+            return False
+        return queue.dead <= sum(1 for _ in self.client.consume(LETTERS))
+
+    def read_everything(self) -> None:
+        for record in self.client.consume(JOBS):
+            self.run.record("stored", record.partition, record.offset, int(record.value or -1))
+        for letter in self.client.consume(LETTERS):
+            headers = dict(letter.headers)
+            job = [int(headers[f"__dlq.errors.{name}"] or -1) for name in ("partition", "offset")]
+            self.run.record("letter", *job, int(letter.value or -1))
+        self.run.record("finished")
+
+
+def main() -> None:
+    run = steering.Run(steering.parse_arguments(__doc__))
+    workload, seeds = Workload(run), random.Random(run.options.seed)
+    sender = run.start("producer", functools.partial(workload.keep_sending, random.Random(seeds.random())))
+    for index, is_stock in enumerate((False, False, True)):
+        run.start(f"worker-{index}", functools.partial(workload.keep_working, is_stock, random.Random(seeds.random())))
+    run.await_finish()
+    sender.join()
+    run.await_true("the queue to finish every job", workload.is_finished)
+    workload.read_everything()
+    run.exit(0)
+
+
+if __name__ == "__main__":
+    main()
