@@ -93,6 +93,7 @@ server::PartitionOptions TestCluster::OptionsOf(int node) const {
   options.replica.proposal_timeout_us = options_.proposal_timeout_us;
   options.replica.trim_interval_us = options_.trim_interval_us;
   options.replica.preferred = node == 1;
+  if (options_.configure) options_.configure(node, options);
   return options;
 }
 

@@ -47,6 +47,7 @@ struct ClusterOptions {
   bool recreated = false;
   int64_t headers_true_from_ms = INT64_MIN;
   storage::CleanerOptions cleaner = {};
+  std::function<void(int node, server::PartitionOptions&)> configure = {};
 };
 
 class TestCluster {

@@ -1,0 +1,302 @@
+// One partition of a queue on three nodes, in virtual time.
+#include <algorithm>
+
+#include "server/partition/queues/acquirer.h"
+#include "tests/server/partition/queues/queue_cluster.h"
+
+namespace jangada::testing {
+namespace {
+
+using enum server::Verdict;
+using Kind = server::QueueOrder::Kind;
+constexpr int64_t kSec = TestCluster::kSecond;
+const Settings kWithLetters = {{server::kDeadLetterTopicKey, "dead"},
+                               {"errors.deadletterqueue.copy.record.enable", "true"}};
+const Settings kWithDates = {{"share.deliver.at.enable", "true"}};
+
+TEST(Queue, WorkersShareABatchAndEachGetsOnlyItsSlice) {
+  QueueCluster queue;
+  queue.Add(100, {}, 100);
+  EXPECT_EQ(queue.Take("a", 2), Span(0, 2));
+  const server::AcquiredRecords one = queue.Acquire("b", 1).value();
+  EXPECT_EQ(OffsetsOf(one), Offsets{2});
+  EXPECT_LT(one.batches.at(0).bytes.size(), 200U);
+  EXPECT_EQ(queue.Take("c", 500), Span(3, 100));
+  EXPECT_EQ(queue.Backlog().in_flight, 100);
+}
+
+TEST(Queue, AnAcceptedRecordNeverReturnsAndAllOthersDoWithoutACount) {
+  QueueCluster queue;
+  queue.Add(6);
+  queue.Take("a", 6);
+  ASSERT_TRUE(queue.Settle("a", {1, 4}, kAccept).ok());
+  queue.RestartAll();
+  EXPECT_FALSE(queue.Settle("a", {0}, kAccept).value().not_held.empty());
+  const server::AcquiredRecords again = queue.Acquire("b", 10).value();
+  EXPECT_EQ(OffsetsOf(again), (Offsets{0, 2, 3, 5}));
+  EXPECT_EQ(again.ranges.at(0).deliveries, 1);
+}
+
+TEST(Queue, AnAcceptanceIsAnsweredOnlyOnceAMajorityHasIt) {
+  QueueCluster queue;
+  queue.Add(1);
+  queue.Take("a", 1);
+  const int leader = queue.AwaitOpen();
+  queue.Isolate(leader);
+  const auto answer = std::make_shared<std::optional<bool>>();
+  queue.partition(leader).queues().Acknowledge({{"q", "a", {}}, {{{0, 1}, kAccept}}},
+                                               [answer](const auto& got) { *answer = got.ok(); });
+  queue.AwaitLeader(leader);
+  EXPECT_EQ(queue.Take("b", 1), Offsets{0});
+  queue.Heal();
+  ASSERT_TRUE(queue.RunUntil([&] { return answer->has_value(); }, 60 * kSec));
+  EXPECT_EQ(*answer, false);
+}
+
+TEST(Queue, ALockRunsOutUnlessItIsRenewedAndThenCountsAsADelivery) {
+  QueueCluster queue;
+  queue.Add(2);
+  queue.Take("a", 2);
+  queue.RunFor(20 * kSec);
+  ASSERT_TRUE(queue.Settle("a", {1}, kRenew).ok());
+  queue.RunFor(20 * kSec);
+  EXPECT_EQ(queue.Settle("a", {0, 1}, kAccept).value().not_held,
+            (std::vector<server::OffsetRange>{{0, 1}}));
+  queue.RestartAll();
+  const server::AcquiredRecords again = queue.Acquire("b", 10).value();
+  EXPECT_EQ(OffsetsOf(again), Offsets{0});
+  EXPECT_EQ(again.ranges.at(0).deliveries, 2);
+}
+
+TEST(Queue, OneWaitingWorkerIsWokenForARecordAndAnotherIfItDoesNotCome) {
+  QueueCluster queue;
+  const auto woken = std::make_shared<int>(0);
+  for (int i = 0; i < 10; ++i) {
+    queue.partition(queue.AwaitOpen())
+        .queues()
+        .Watch({{"q", "w", {}}, 50 * kSec},
+               [woken](const auto& got) { *woken += got.ok() && *got; });
+  }
+  queue.Add(1);
+  ASSERT_TRUE(queue.RunUntil([&] { return *woken > 0; }));
+  EXPECT_EQ(*woken, 1);
+  ASSERT_TRUE(queue.RunUntil([&] { return *woken > 1; }, kSec));
+  queue.Take("w", 1);
+  queue.RunFor(kSec);
+  EXPECT_EQ(*woken, 3);
+}
+
+TEST(Queue, AHeldAndManyDelayedRecordsHoldUpNoOtherAndNoneIsEarlyAfterARefill) {
+  QueueCluster queue(kWithDates, {.checkpoint_every_bytes = 20'000});
+  queue.AwaitOpen();
+  const int64_t due_ms = queue.DateMs() + 600'000;
+  const int absent = queue.Leader() % 3 + 1;
+  queue.Crash(absent);
+  queue.Add(1);
+  ASSERT_TRUE(queue.DeleteRecords(queue.Leader(), 1).ok());
+  queue.Add(1);
+  ASSERT_EQ(queue.Take("slow", 1), Offsets{1});
+  std::map<int, int64_t> dates;
+  for (int place = 0; place < 1'000; place += 10) dates[place] = due_ms + place;
+  for (int i = 0; i < 20; ++i) queue.Add(1'000, dates);
+  EXPECT_EQ(queue.Drain().size(), 18'000U);
+  EXPECT_EQ(queue.Backlog().delayed, 2'000);
+  queue.RunFor(kSec);
+  queue.Start(absent);
+  ASSERT_TRUE(queue.RunUntil([&] { return queue.Converged(); }));
+  ASSERT_TRUE(queue.partition(queue.Leader()).replica().TransferLeadership(NodeId(absent)).ok());
+  ASSERT_TRUE(queue.RunUntil([&] { return queue.Leader() == absent; }));
+  EXPECT_EQ(queue.Drain(), Offsets{1});
+  queue.RunFor((due_ms - queue.DateMs() - 1) * 1000);
+  EXPECT_TRUE(queue.Take("a", 1).empty());
+  queue.RunFor(kSec + 1'000);
+  EXPECT_EQ(queue.Drain().size(), 2'000U);
+}
+
+TEST(Queue, BackoffDoublesAndOutlastsARestart) {
+  QueueCluster queue(Settings{{"share.retry.backoff.ms", "20000"}});
+  queue.Add(1);
+  for (const int64_t wait_ms : {20'000, 40'000}) {
+    ASSERT_EQ(queue.Take("a", 1), Offsets{0});
+    const int64_t released_ms = queue.DateMs();
+    ASSERT_TRUE(queue.Settle("a", {0}, kRelease).ok());
+    queue.RestartAll();
+    queue.AwaitOpen();
+    queue.RunFor((released_ms + wait_ms - queue.DateMs() - 1) * 1000);
+    EXPECT_TRUE(queue.Take("a", 1).empty());
+    queue.RunFor(10'000);
+  }
+  EXPECT_EQ(queue.Take("a", 1), Offsets{0});
+}
+
+TEST(Queue, ALeaderWhoseClockIsAMinuteAheadOrUncheckedDeliversNothingEarly) {
+  QueueCluster queue(kWithDates, {.cluster_clock = true});
+  const int leader = queue.AwaitOpen();
+  queue.Add(2, {{0, queue.DateMs() + 30'000}, {1, queue.DateMs() - 1'000}});
+  queue.executor(leader).SetWallShift(60'000);
+  EXPECT_TRUE(queue.Drain().empty());
+  queue.date(leader).Tell(queue.executor(leader), -60'000);
+  EXPECT_EQ(queue.Drain(), Offsets{1});
+  queue.RunFor(30 * kSec);
+  EXPECT_EQ(queue.Drain(), Offsets{0});
+}
+
+TEST(Queue, ARecordThatKillsItsWorkerTakesNoOtherAlong) {
+  QueueCluster queue(kWithLetters);
+  queue.Add(500);
+  for (Offsets some = queue.Take("a", 500); !some.empty(); some = queue.Take("a", 500)) {
+    if (std::ranges::count(some, 250) > 0) {
+      queue.RunFor(31 * kSec);
+    } else {
+      ASSERT_TRUE(queue.Settle("a", some, kAccept).ok());
+    }
+  }
+  EXPECT_EQ(queue.Backlog().accepted_total, 499);
+  ASSERT_EQ(queue.LetterOffsets(), Offsets{250});
+  EXPECT_EQ(queue.letters[0].value, "250");
+  EXPECT_EQ(queue.letters[0].headers.at(4), (RecordHeader{"__dlq.errors.delivery.count", "5"}));
+}
+
+TEST(Queue, ALetterWaitsForItsTargetAndANewLeaderDoesNotDoubleIt) {
+  QueueCluster queue(kWithLetters);
+  queue.Add(3);
+  queue.target_is_down = true;
+  ASSERT_TRUE(queue.Settle("a", queue.Take("a", 3), kReject).ok());
+  queue.RunFor(10 * kSec);
+  EXPECT_EQ(queue.Backlog().dying, 3);
+  EXPECT_EQ(queue.Backlog().hindrance, server::QueueHindrance::kDeadLetters);
+  EXPECT_EQ(queue.Order(Kind::kReset, 0).error().code, ErrorCode::kFailedPrecondition);
+  queue.target_is_down = false;
+  queue.loses_answers = true;
+  ASSERT_TRUE(queue.RunUntil([&] { return !queue.letters.empty(); }));
+  queue.RestartAll();
+  queue.loses_answers = false;
+  queue.RunFor(10 * kSec);
+  EXPECT_EQ(queue.Backlog().dead, 3);
+  EXPECT_EQ(queue.LetterOffsets(), Span(0, 3));
+}
+
+TEST(Queue, ALetterIsWrittenThoughItsRecordIsTrimmedMeanwhile) {
+  QueueCluster queue(kWithLetters);
+  queue.Add(2);
+  queue.target_is_down = true;
+  ASSERT_TRUE(queue.Settle("a", queue.Take("a", 2), kReject).ok());
+  ASSERT_TRUE(queue.DeleteRecords(queue.Leader(), 1).ok());
+  queue.RestartAll();
+  queue.target_is_down = false;
+  queue.RunFor(10 * kSec);
+  ASSERT_EQ(queue.LetterOffsets(), Span(0, 2));
+  EXPECT_EQ(queue.letters[0].value, std::nullopt);
+  EXPECT_EQ(queue.letters[1].value, "1");
+}
+
+TEST(Queue, ARedriveReopensEachDeadRecordOnceAndNamesThoseThatAreGone) {
+  QueueCluster queue;
+  queue.Add(6);
+  queue.Take("a", 6);
+  ASSERT_TRUE(queue.Settle("a", {0, 1, 4}, kReject).ok());
+  ASSERT_TRUE(queue.Settle("a", {2, 3, 5}, kAccept).ok());
+  ASSERT_TRUE(queue.DeleteRecords(queue.Leader(), 2).ok());
+  const server::QueueOutcome first = queue.Order(Kind::kRedrive).value();
+  EXPECT_EQ(first.redriven, 1);
+  EXPECT_EQ(first.gone_offsets, (std::vector<server::OffsetRange>{{0, 2}}));
+  queue.RestartAll();
+  EXPECT_EQ(queue.Drain(), Offsets{4});
+  const server::QueueOutcome second = queue.Order(Kind::kRedrive).value();
+  EXPECT_EQ(second.redriven + second.gone, 0);
+}
+
+TEST(Queue, RecordsThatAreTrimmedUnfinishedAreCounted) {
+  QueueCluster queue;
+  queue.Add(10);
+  ASSERT_TRUE(queue.Settle("a", queue.Take("a", 2), kAccept).ok());
+  ASSERT_TRUE(queue.Settle("a", queue.Take("a", 2), kRelease).ok());
+  ASSERT_TRUE(queue.DeleteRecords(queue.Leader(), 7).ok());
+  queue.RunFor(kSec);
+  EXPECT_EQ(queue.Backlog().lost_total, 5);
+  EXPECT_GE(queue.Backlog().lost_ago_ms, 0);
+  EXPECT_EQ(queue.Drain(), Span(7, 10));
+}
+
+TEST(Queue, WhatCompactionRemovesUnderLocksIsFinished) {
+  QueueCluster queue({}, {.config = {.deletes_old = false, .retention_ms = -1, .compacts = true}});
+  for (int i = 0; i < 3; ++i) queue.Add(5, {}, 1);  // all of one key
+  ASSERT_EQ(queue.Take("a", 7), Span(0, 7));
+  queue.partition(queue.Leader()).Compact([](const auto&) {});
+  queue.RunFor(40 * kSec);
+  queue.RestartAll();
+  EXPECT_EQ(queue.Drain(), Offsets{14});
+  EXPECT_EQ(queue.Backlog().unfinished(), 0);
+}
+
+TEST(Queue, ItBeginsAtTheEndButAnAddedPartitionAtItsBeginning) {
+  QueueCluster queue;
+  queue.Add(3);
+  queue.Define({}, {.id = 2, .partitions = 1, .start_ms = server::kLatestOffset});
+  EXPECT_TRUE(queue.Drain().empty());
+  queue.Define({}, {.id = 3, .partitions = 0, .start_ms = server::kLatestOffset});
+  EXPECT_EQ(queue.Drain(), Span(0, 3));
+  EXPECT_EQ(queue.Order(Kind::kReset, 1).value().start_offset, 1);
+  EXPECT_EQ(queue.Drain(), Span(1, 3));
+}
+
+TEST(Queue, ALeaderWithOldMetadataDoesNotCloseIt) {
+  QueueCluster queue;
+  queue.Add(3);
+  EXPECT_EQ(queue.Drain(), Span(0, 3));
+  const auto old = std::make_shared<server::ClusterMetadata>(*queue.metadata);
+  old->queues = nullptr;
+  for (const int node : {1, 2, 3}) queue.stale[node] = old;
+  queue.RestartAll();
+  EXPECT_TRUE(queue.Drain().empty());
+}
+
+TEST(Queue, AtItsLimitOfRunsItTakesNoNewRecordsAndForgetsNone) {
+  constexpr int kRuns = server::queues::Acquirer::kMaxRuns;
+  QueueCluster queue(kWithDates);
+  const int64_t due_ms = queue.DateMs() + 100'000;
+  std::map<int, int64_t> dates;
+  for (int place = 0; place < 10'000; ++place) dates[place] = due_ms + place;
+  for (int i = 0; i < kRuns / 10'000; ++i) queue.Add(10'000, dates);
+  queue.Add(1);
+  EXPECT_TRUE(queue.Drain().empty());
+  EXPECT_EQ(queue.Backlog().hindrance, server::QueueHindrance::kFull);
+  queue.RunFor(kSec);
+  const Bytes state = queue.partition(queue.Leader()).replica().machine().EncodeState();
+  EXPECT_LT(state.size(), 2U << 20);
+  server::PartitionState restored(1);
+  ASSERT_TRUE(restored.Restore(state.view(), kRuns + 1, 0).ok());
+  EXPECT_EQ(restored.queues().unfinished_runs(), size_t{kRuns});
+}
+
+TEST(Queue, ItsCheckpointDoesNotGrowWithWhatIsAcknowledgedAndIsRefusedWhenCut) {
+  QueueCluster queue;
+  const auto state_after = [&queue](int records) {
+    for (int i = 0; i < records; ++i) {
+      if (i % 100 == 0) queue.Add(100);
+      EXPECT_TRUE(queue.Settle("a", queue.Take("a", 1), kAccept).ok());
+    }
+    return queue.partition(queue.Leader()).replica().machine().EncodeState();
+  };
+  const Bytes first = state_after(200);
+  const Bytes later = state_after(2'000);
+  EXPECT_LT(later.size(), first.size() + 200);
+  for (size_t size = 1; size < later.size(); ++size) {
+    EXPECT_FALSE(server::PartitionState(1).Restore(later.view().substr(0, size), 2'200, 0).ok());
+  }
+}
+
+TEST(Queue, AcknowledgementsDoNotMakeRetentionDeleteRecordsEarlier) {
+  QueueCluster queue({}, {.config = {.retention_ms = -1, .retention_bytes = 200'000}});
+  for (int i = 0; i < 50; ++i) queue.Add(100, {}, 20);
+  for (int i = 0; i < 5'000; ++i) ASSERT_TRUE(queue.Settle("a", queue.Take("a", 1), kAccept).ok());
+  queue.Add(1);
+  queue.RunFor(20 * kSec);
+  EXPECT_EQ(queue.partition(queue.Leader()).log_start_offset(), 0);
+  for (int i = 0; i < 200; ++i) queue.Add(100, {}, 20);
+  queue.RunFor(20 * kSec);
+  EXPECT_GT(queue.partition(queue.Leader()).log_start_offset(), 10'000);
+}
+
+}  // namespace
+}  // namespace jangada::testing
