@@ -301,7 +301,8 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
                  .log_start_offset = fetched.log_start_offset,
                  .bytes = bytes,
                  .may_have_holes = fetched.may_have_holes,
-                 .topic_id = partition->topic_id});
+                 .topic_id = partition->topic_id},
+                static_cast<size_t>(options_.fetch_bytes));
   } else {
     // Who is told at once that there is nothing must not ask at once again.
     const int64_t next_us = partition->asked_us + options_.retry_backoff_ms * 1000;

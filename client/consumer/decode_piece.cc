@@ -57,6 +57,7 @@ Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, ReadAhead& ahea
     TRY_ASSIGN(const auto header, storage::ReadBatchHeader(batch));
     auto decoded = storage::DecodeRecords(batch, header.base_offset, kMostExpandedBytes);
     if (!decoded.ok()) {
+      if (!records.empty() && CutBefore(i, next_offset, piece, ahead)) break;
       return Error{ErrorCode::kDataCorrupt,
                    "the batch at offset " + std::to_string(header.base_offset) + " of " +
                        TopicAndPartition(piece->where) + " is damaged: " + decoded.error().message};

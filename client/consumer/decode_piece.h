@@ -14,7 +14,8 @@ namespace jangada::client {
 Error MissingRecord(const TopicPartition& where, int64_t offset, int64_t instead);
 
 /// Batches may expand a thousandfold. Once the records are large, the other batches go back to
-/// `ahead`, and `piece` is cut before them. kDataCorrupt.
+/// `ahead`, and `piece` is cut before them. So it is before a damaged batch that follows good
+/// records. kDataCorrupt.
 Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, ReadAhead& ahead);
 
 }  // namespace jangada::client

@@ -122,7 +122,8 @@ Status GroupConsumer::Impl::FollowGroup() {
                                   .max_idle_ms = options_.max_poll_interval_ms,
                                   .on_change = [this] { held_.news().Notify(); }});
   }
-  if (!member_->HasNews(followed_.version)) return {};
+  const bool is_ready = held_.IsReadyToAdd();
+  if (!member_->HasNews(followed_.version) || !is_ready) return {};
   const Result<Membership> news = member_->Await(followed_.version, 0);
   if (news.ok()) {
     Follow(*news);

@@ -34,6 +34,15 @@ HeldPartitions::~HeldPartitions() { news_->Detach(); }
 
 // ---- coming and going ----
 
+bool HeldPartitions::IsReadyToAdd() {
+  if (options_.start.at() != OffsetQuery::At::kLatest) return true;
+  if (first_topics_ == nullptr) {
+    first_topics_ = std::make_shared<FirstTopics>(core_, news_);
+    first_topics_->Ask(options_.topics);
+  }
+  return !first_topics_->is_asking();
+}
+
 void HeldPartitions::Add(const TopicPartition& where, const std::optional<GroupOffset>& committed) {
   held_[where] = {};
   if (committed) return Place(*committed);
@@ -41,9 +50,11 @@ void HeldPartitions::Add(const TopicPartition& where, const std::optional<GroupO
 }
 
 void HeldPartitions::Drop(const TopicPartition& where) {
+  if (auto dropped = held_.extract(where)) {
+    KeepOrigin(where, &dropped.mapped());
+    if (dropped.mapped().has_uncommitted_records) has_lost_records_ = true;
+  }
   reader_.Unassign(where);
-  const auto dropped = held_.extract(where);
-  if (dropped && dropped.mapped().has_uncommitted_records) has_lost_records_ = true;
 }
 
 std::vector<TopicPartition> HeldPartitions::all() const {
@@ -53,6 +64,7 @@ std::vector<TopicPartition> HeldPartitions::all() const {
 }
 
 void HeldPartitions::Place(const GroupOffset& committed) {
+  WarnIfReplaced(committed);
   Partition& partition = held_.at(committed.where);
   if (std::exchange(partition.committed, committed.offset) != committed.offset) {
     partition.sought.reset();
@@ -62,9 +74,44 @@ void HeldPartitions::Place(const GroupOffset& committed) {
     partition.topic_id = committed.topic_id;
     return Read(committed.where, &partition, Start::Offset(committed.offset));
   }
-  // The end has moved on since it was first looked up, and the beginning may be gone.
-  const bool returns = partition.origin && options_.start.at() != OffsetQuery::At::kEarliest;
-  Read(committed.where, &partition, returns ? Start::Offset(*partition.origin) : options_.start);
+  if (!committed.topic_id.empty()) {
+    partition.topic_id = committed.topic_id;
+    const auto origin = origins_.find(committed.where);
+    if (origin != origins_.end() && origin->second.topic_id != committed.topic_id) {
+      origins_.erase(origin);
+    }
+  }
+  Read(committed.where, &partition, StartWithoutOffset(committed));
+}
+
+/// The end has moved on since it was first looked up, and the beginning may be gone.
+Start HeldPartitions::StartWithoutOffset(const GroupOffset& placed) const {
+  if (options_.start.at() == OffsetQuery::At::kEarliest) return options_.start;
+  if (first_topics_ != nullptr && first_topics_->IsYounger(placed)) return Start::Earliest();
+  const auto found = origins_.find(placed.where);
+  if (found == origins_.end()) return options_.start;
+  return Start::Offset(found->second.offset, found->second.topic_id);
+}
+
+/// Before the reader or `partition` forgets how far it is.
+void HeldPartitions::KeepOrigin(const TopicPartition& where, Partition* partition) {
+  if (partition->state == State::kReading) Advance(partition, reader_.Position(where));
+  if (partition->committed >= 0) {
+    origins_.erase(where);
+  } else if (partition->origin) {
+    origins_.try_emplace(
+        where,
+        GroupOffset{.where = where, .offset = *partition->origin, .topic_id = partition->topic_id});
+  }
+}
+
+void HeldPartitions::WarnIfReplaced(const GroupOffset& placed) {
+  if (placed.topic_id.empty()) return;
+  const std::string& topic = placed.where.topic;
+  const std::string former = std::exchange(topic_ids_[topic], placed.topic_id);
+  if (former.empty() || former == placed.topic_id) return;
+  core_.Warn("topic '" + topic + "' was deleted and created again; group '" + options_.group +
+             "' reads the new one");
 }
 
 void HeldPartitions::Read(const TopicPartition& where, Partition* partition, const Start& start) {
@@ -73,9 +120,8 @@ void HeldPartitions::Read(const TopicPartition& where, Partition* partition, con
   partition->start = start;
   partition->position.reset();
   if (start.at() == OffsetQuery::At::kLatest) partition->read_at_ms = core_.loop.WallNowMs();
-  const std::optional<int64_t> offset = start.offset();
-  Advance(partition, offset);
-  reader_.Assign(where, offset ? Start::Offset(*offset, partition->topic_id) : start);
+  Advance(partition, start.offset());
+  reader_.Assign(where, start.InTopic(partition->topic_id));
   if (partition->paused) (void)reader_.Pause(where);
 }
 
@@ -165,6 +211,7 @@ void HeldPartitions::OnFailure(const Error& error) {
     if (error.code != ErrorCode::kUnknownTopic) continue;
     // The next topic of this name is read from the group's offsets in that topic.
     if (partition.has_uncommitted_records) has_lost_records_ = true;
+    KeepOrigin(where, &partition);
     partition = {.paused = partition.paused};
     news_->LookFor(where.topic);
   }
@@ -209,10 +256,9 @@ void HeldPartitions::NoteCommitted(const std::vector<GroupOffset>& offsets) {
 
 void HeldPartitions::Rewind() {
   for (auto& [where, partition] : held_) {
-    if (partition.state == State::kReading) Advance(&partition, reader_.Position(where));
+    KeepOrigin(where, &partition);
     reader_.Unassign(where);
-    partition = {.origin = partition.origin,
-                 .sought = partition.sought,
+    partition = {.sought = partition.sought,
                  .committed = partition.committed,
                  .topic_id = partition.topic_id,
                  .paused = partition.paused};
@@ -260,6 +306,7 @@ bool HeldPartitions::SeeksStart(const TopicPartition& where) const {
 }
 
 std::string HeldPartitions::trouble() const {
+  if (first_topics_ != nullptr && first_topics_->is_asking()) return first_topics_->trouble();
   return trouble_.empty() ? reader_.trouble() : trouble_;
 }
 

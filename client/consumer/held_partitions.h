@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "client/consumer/first_topics.h"
 #include "client/consumer/group_news.h"
 #include "jangada/group_consumer.h"
 
@@ -24,6 +25,8 @@ class HeldPartitions {
 
   GroupNews& news() { return *news_; }
 
+  /// With Start::Latest the first call asks which partitions exist. No Add until that is known.
+  bool IsReadyToAdd();
   /// Begins to read at the group's offset, -1 if it has none. nullopt: the group must be asked.
   void Add(const TopicPartition& where, const std::optional<GroupOffset>& committed);
   void Drop(const TopicPartition& where);
@@ -67,7 +70,7 @@ class HeldPartitions {
     State state = State::kUnplaced;
     Start start = Start::Earliest();       // of the reading, until `position` is known
     std::optional<int64_t> position = {};  // of the next record; the reader's is newer
-    std::optional<int64_t> origin = {};    // where it began without a committed offset
+    std::optional<int64_t> origin = {};    // where this reading began
     std::optional<Start> sought = {};      // a rewind comes back to it, until the next commit
     int64_t read_at_ms = 0;                // the date of the first reading from the end
     int64_t committed = -1;
@@ -77,6 +80,9 @@ class HeldPartitions {
   };
 
   void Place(const GroupOffset& committed);
+  Start StartWithoutOffset(const GroupOffset& placed) const;
+  void KeepOrigin(const TopicPartition& where, Partition* partition);
+  void WarnIfReplaced(const GroupOffset& placed);
   void Read(const TopicPartition& where, Partition* partition, const Start& start);
   static void Advance(Partition* partition, std::optional<int64_t> position);
   void OnRecords(const ConsumedRecords& polled);
@@ -88,9 +94,13 @@ class HeldPartitions {
   const GroupConsumerOptions& options_;
   Consumer reader_;
   const std::shared_ptr<GroupNews> news_;
+  std::shared_ptr<FirstTopics> first_topics_;  // only with Start::Latest
   std::map<TopicPartition, Partition> held_;
-  std::optional<GroupOffset> in_hand_;  // the first record of the last Poll
-  int64_t retry_at_us_ = INT64_MAX;     // when kUnplaced and kFailed partitions are due
+  // Where it first began in partitions without a committed offset, also in those that it gave up.
+  std::map<TopicPartition, GroupOffset> origins_;
+  std::map<std::string, std::string> topic_ids_;  // as the group named them last
+  std::optional<GroupOffset> in_hand_;            // the first record of the last Poll
+  int64_t retry_at_us_ = INT64_MAX;               // when kUnplaced and kFailed partitions are due
   bool has_lost_records_ = false;
   std::string trouble_;  // why the group has not answered
 };

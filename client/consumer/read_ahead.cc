@@ -1,9 +1,19 @@
 #include "client/consumer/read_ahead.h"
 
+#include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 namespace jangada::client {
+namespace {
+
+bool Continues(const ReadAhead::Piece& first, const ReadAhead::Piece& second) {
+  return !first.error && !second.error && first.generation == second.generation &&
+         first.end == second.from && first.may_have_holes == second.may_have_holes;
+}
+
+}  // namespace
 
 void ReadAhead::Assign(const TopicPartition& where, uint64_t generation,
                        std::optional<int64_t> position) {
@@ -37,9 +47,22 @@ void ReadAhead::ForgetPieces(const TopicPartition& where) {
   std::erase_if(pieces_, [&](const Piece& piece) { return piece.where == where; });
 }
 
-void ReadAhead::Push(Piece piece) {
+void ReadAhead::Push(Piece piece, size_t most_bytes) {
   {
     const std::lock_guard lock(mutex_);
+    if (const auto it = entries_.find(piece.where); it != entries_.end() && !piece.error) {
+      it->second.high_watermark = piece.high_watermark;
+    }
+    const auto last = std::find_if(pieces_.rbegin(), pieces_.rend(),
+                                   [&](const Piece& one) { return one.where == piece.where; });
+    if (most_bytes > 0 && last != pieces_.rend() && Continues(*last, piece) &&
+        last->bytes + piece.bytes <= most_bytes) {
+      std::ranges::move(piece.batches, std::back_inserter(last->batches));
+      last->end = piece.end;
+      last->bytes += piece.bytes;
+      last->log_start_offset = piece.log_start_offset;
+      return;
+    }
     pieces_.push_back(std::move(piece));
   }
   filled_.notify_one();
@@ -57,6 +80,7 @@ std::optional<ReadAhead::Piece> ReadAhead::Take(int64_t timeout_ms) {
     troubles_.erase(piece.where);
   } else if (const auto it = entries_.find(piece.where); it != entries_.end()) {
     it->second.position = piece.end;
+    piece.high_watermark = it->second.high_watermark;
   }
   return piece;
 }

@@ -19,7 +19,7 @@ namespace jangada::client {
 
 class ReadAhead {
  public:
-  /// One answer of a leader, as it came; or why the reading of the partition has ended. It stays
+  /// Consecutive answers of a leader; or why the reading of the partition has ended. It stays
   /// compressed, so that the bound on bytes holds, until Poll decodes it on its caller's thread.
   struct Piece {
     TopicPartition where;
@@ -45,11 +45,13 @@ class ReadAhead {
   /// Where reading goes on, if the partition is assigned. REQUIRES: it has no pieces.
   void GoOnAt(const TopicPartition& where, int64_t position);
   void Forget(const TopicPartition& where);
-  void Push(Piece piece);
+  /// Joins it to the partition's last piece while both together have at most `most_bytes`. A reader
+  /// that took one small answer at a time would fall behind as soon as its polls cost time.
+  void Push(Piece piece, size_t most_bytes = 0);
 
   // ---- any thread ----
-  /// The oldest piece; nothing when the timeout passed, or after Wakeup. An error's partition is
-  /// forgotten with it.
+  /// The oldest piece, with the newest high watermark; nothing when the timeout passed, or after
+  /// Wakeup. An error's partition is forgotten with it.
   std::optional<Piece> Take(int64_t timeout_ms);
   void Wakeup();
   /// Takes back the rest of a piece that was taken. False: the partition has moved on since.
@@ -73,6 +75,7 @@ class ReadAhead {
   struct Entry {
     uint64_t generation = 0;  // in which it was assigned; pieces of later ones follow it
     std::optional<int64_t> position;
+    int64_t high_watermark = 0;  // of its newest piece
   };
 
   void ForgetPieces(const TopicPartition& where);

@@ -40,7 +40,11 @@ class Start {
   /// An offset of the topic with this id. Reading fails with kUnknownTopic if another topic has its
   /// name.
   static Start Offset(int64_t offset, std::string topic_id) {
-    Start start(offset);
+    return Start(offset).InTopic(std::move(topic_id));
+  }
+  /// The same for any start. An empty id stands for whichever topic has the name.
+  Start InTopic(std::string topic_id) const {
+    Start start = *this;
     start.topic_id_ = std::move(topic_id);
     return start;
   }
@@ -65,7 +69,7 @@ class Start {
 struct ConsumedRecords {
   TopicPartition where;
   std::vector<Record> records;
-  int64_t high_watermark = 0;  // as the leader reported with these records
+  int64_t high_watermark = 0;  // the newest that was read ahead
   int64_t log_start_offset = 0;
   int64_t next_offset = 0;    // where reading goes on after these records: the offset to commit
   std::string topic_id = {};  // to commit with it; empty: the node did not name it
@@ -109,7 +113,8 @@ class Consumer {
   /// no record. nullopt: the partition is not assigned, or its start is being asked for.
   std::optional<int64_t> Position(const TopicPartition& where) const;
 
-  /// The next records of some partition; none when the timeout passed. Blocks up to `timeout_ms`.
+  /// The next records of some partition: all that are read ahead, up to about `fetch_bytes` as
+  /// stored. None when the timeout passed. Blocks up to `timeout_ms`.
   /// An error ends the reading of one partition, which its message names; the others go on:
   /// kUnknownTopic (also: deleted, or deleted and recreated), kOffsetOutOfRange, kDataCorrupt (a
   /// batch failed its CRC, or offsets are missing), kInvalidArgument (the consumer's options).

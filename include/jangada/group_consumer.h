@@ -31,7 +31,8 @@ using RebalanceCallback = std::function<void(GroupConsumer&, const std::vector<T
 struct GroupConsumerOptions {
   std::string group = {};
   std::vector<std::string> topics = {};  // one that does not exist is read once it does
-  /// Where the group has no offset. Latest is the end at the time of the assignment.
+  /// Where the group has no offset. Latest is the end at the time when this consumer first gets the
+  /// partition; one that did not exist at the first Poll is read from its beginning.
   Start start = Start::Earliest();
   /// To call Poll again, or Close, says that the records of the last Poll are done. They are
   /// committed once a second, and before their partition is given up. False for transactions.
@@ -82,7 +83,8 @@ class GroupConsumer {
   Status Commit(const std::vector<GroupOffset>& offsets, int64_t timeout_ms);
 
   /// Commits the producer's transaction together with all that Poll has returned.
-  ///   kTransactionAborted  it is aborted, and Poll returns those records again: go on.
+  ///   kTransactionAborted  it is aborted, and Poll returns those records again: go on. Where the
+  ///                        group has no offset yet, another member begins at its own `start`.
   ///   kTimeout             it has not ended yet: call this again, before Poll and Send.
   ///   any other            as from TransactionalProducer; to repeat the work would not help.
   /// kInvalidArgument: auto_commit is set.

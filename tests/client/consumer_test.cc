@@ -2,6 +2,9 @@
 // they read and from where: consumer_assignment_test.cc.
 #include "jangada/consumer.h"
 
+#include <atomic>
+#include <memory>
+
 #include "tests/client/client_fixture.h"
 
 namespace jangada::client {
@@ -157,6 +160,35 @@ TEST_F(ClientTest, ADamagedBatchEndsItsPartitionAndNoOther) {
   EXPECT_TRUE(consumer.assignment().empty());
   consumer.Assign({"t", 0}, 0);
   EXPECT_EQ(consumer.Poll(kCallTimeoutMs)->records.front().value, "0");
+}
+
+TEST_F(ClientTest, APollJoinsAnswersUpToItsBoundOrADamagedBatchAndKnowsTheNewestEnd) {
+  CreateTopic("t", 1, NodeId(1));
+  const auto asked = std::make_shared<std::atomic<int64_t>>(0);
+  nodes_[1]->broker.AlterFetched(
+      [asked](const server::FetchRequest& request, server::FetchResult& fetched) {
+        *asked = request.offset;
+        if (request.offset != 5 || fetched.batches.empty()) return;
+        std::string bytes = fetched.batches[0].bytes.ToString();
+        bytes.back() = static_cast<char>(bytes.back() ^ 1);
+        fetched.batches[0].bytes = Bytes(std::move(bytes));
+      });
+  Producer producer(*client_, kQuick);
+  Consumer consumer(*client_, {.fetch_bytes = 3'900, .max_wait_ms = 20});
+  consumer.Assign({"t", 0}, 0);
+  for (int64_t end = 1; end <= 7; ++end) {  // each record in an answer of its own
+    ASSERT_TRUE(producer.Send("t", {.value = std::string(1'000, 'x')}).get().ok());
+    ASSERT_TRUE(Eventually([&] { return *asked == end; }));
+  }
+  const ConsumedRecords bounded = consumer.Poll(0).value();
+  EXPECT_EQ(bounded.records.size(), 3U);
+  EXPECT_EQ(bounded.high_watermark, 7);
+  const ConsumedRecords before_damage = consumer.Poll(0).value();
+  EXPECT_EQ(before_damage.records.size(), 2U);
+  EXPECT_EQ(before_damage.next_offset, 5);
+  const auto damaged = consumer.Poll(0);
+  ASSERT_FALSE(damaged.ok());
+  EXPECT_EQ(damaged.error().code, ErrorCode::kDataCorrupt);
 }
 
 TEST_F(ClientTest, TrimmedOffsetsAreSkippedToTheEndWhereThatIsWanted) {

@@ -134,6 +134,57 @@ TEST_F(GroupConsumerTest, TheEndIsTheEndAtTheTimeOfTheAssignment) {
   EXPECT_THAT(Read(*consumer, 1), ElementsAre("after")) << "not the end as it is now";
 }
 
+TEST_F(GroupConsumerTest, APollReturnsTheSmallAnswersThatWereReadAheadTogether) {
+  const auto consumer = Join({});
+  Write(name_, 0, "first");
+  Read(*consumer, 1);
+  // Each record comes in an answer of its own, and the program polls once for five of them.
+  int64_t end = 1;
+  EXPECT_TRUE(Eventually([&] {
+    for (int i = 0; i < 5; ++i, ++end) Write(name_, 0, "more");
+    const client::ConsumedRecords polled = consumer->Poll(kCallMs).value();
+    return polled.next_offset >= end - 1;
+  })) << "it stays at "
+      << consumer->Position({name_, 0}).value_or(-1) << " of " << end;
+}
+
+TEST_F(GroupConsumerTest, AMemberThatLosesAPartitionBeforeItsFirstCommitGoesBackToItsFirstEnd) {
+  const auto producer = NewProducer();
+  Write(name_, 0, "before");
+  const auto consumer =
+      Join({.start = Start::Latest(), .auto_commit = false, .max_poll_interval_ms = 2'000});
+  EXPECT_TRUE(
+      Eventually([&] { return Poll(*consumer).empty() && consumer->Position({name_, 0}); }));
+  Write(name_, 0, "a");
+  Copy(*consumer, *producer);
+  EXPECT_TRUE(Eventually([&] { return client_->DescribeGroup(name_, kCallMs)->members.empty(); }));
+  EXPECT_EQ(consumer->CommitTransaction(*producer, kCallMs).error().code,
+            ErrorCode::kTransactionAborted);
+  EXPECT_THAT(Read(*consumer, 1), ElementsAre("a"));
+}
+
+TEST_F(GroupConsumerTest, PartitionsThatAreYoungerThanTheConsumerAreReadFromTheirBeginning) {
+  const std::string later = name_ + "-later";
+  const std::string replaced = name_ + "-replaced";
+  Create(replaced, 1);
+  Write(name_, 0, "before");
+  Write(replaced, 0, "before");
+  std::unique_ptr<client::Client> consumers_client;
+  const auto consumer = Join({.topics = {name_, later, replaced}, .start = Start::Latest()});
+  EXPECT_TRUE(
+      Eventually([&] { return Poll(*consumer).empty() && consumer->Position({name_, 0}); }));
+  ASSERT_TRUE(client_->CreatePartitions(name_, 3, kCallMs).ok());
+  Create(later, 1);
+  ASSERT_TRUE(client_->DeleteTopic(replaced, kCallMs).ok());
+  Create(replaced, 1);
+  consumers_client = std::exchange(client_, ClientOf(*cluster_));  // it knows the new partitions
+  Write(name_, 2, "grown");
+  Write(later, 0, "later");
+  Write(replaced, 0, "replaced");
+  EXPECT_THAT(Read(*consumer, 3), UnorderedElementsAre("grown", "later", "replaced"));
+  EXPECT_THAT(warnings(), HasSubstr("'" + replaced + "' was deleted and created again"));
+}
+
 TEST_F(GroupConsumerTest, WithoutCloseTheLastPollsRecordsAreNotDone) {
   auto consumer = Join({});
   Write(name_, 0, "done");

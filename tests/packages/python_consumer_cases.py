@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+import re
 import threading
 import unittest
 from typing import Any
@@ -202,6 +203,57 @@ class ConsumerTest(ClusterCase):
                 self.assertEqual([record.offset for record in self.read(other, 2)], [0, 1])
         self.refused("FAILED_PRECONDITION", slow.commit)
         self.assertEqual((self.read(slow, 1)[0].offset, len(lost)), (2, 3))
+
+    def test_a_member_that_loses_a_partition_before_its_first_commit_goes_back_to_its_first_end(self) -> None:
+        self.write(2)
+        with self.consumer(start="end", auto_commit=False, max_poll_interval=1) as consumer, self.assertLogs("jangada"):
+            wait_until(lambda: not consumer.poll(0.1) and consumer.positions(), WAIT, "the start")
+            self.write(1)
+            self.assertEqual(self.read(consumer, 1)[0].offset, 2)
+            wait_until(lambda: consumer._subscription._holding.lease.is_lost, WAIT, "the loss")
+            self.assertEqual(self.read(consumer, 1)[0].offset, 2)
+
+    def test_partitions_that_are_younger_than_the_consumer_are_read_from_their_beginning(self) -> None:
+        grown, later, replaced = names = [f"young-{word}" for word in ("grown", "later", "replaced")]
+        for name in (grown, replaced):
+            self.client.create_topic(name, partitions=1)
+            self.client.produce(name, "before")
+        consumers = [self.enterContext(Consumer(self.client, "young-names", names, start="end")),
+                     self.enterContext(Consumer(self.client, "young-pattern", re.compile("young-.*"), start="end",
+                                                incremental=True))]
+        for consumer in consumers:
+            wait_until(lambda one=consumer: not one.poll(0.1) and len(one.positions()) == 2, WAIT, "the start")
+        self.cluster.run("topic", "alter", grown, "--partitions", "2")
+        self.client.delete_topic(replaced)
+        for name in (later, replaced):
+            self.client.create_topic(name, partitions=1)
+        with jangada.Client(self.cluster.addresses(), timeout=WAIT) as writer:
+            for name, partition in ((grown, 1), (later, 0), (replaced, 0)):
+                writer.produce(name, name, partition=partition)
+        for consumer in consumers:
+            values: set[bytes | None] = set()
+            wait_until(lambda one=consumer, seen=values: seen.update(record.value for record in one.poll(0.1))
+                       or len(seen) >= 3, WAIT, "a record of each new partition")
+            self.assertEqual(values, {name.encode() for name in names})
+
+    def test_a_member_that_was_not_heard_for_its_session_returns_no_records_that_it_read_ahead(self) -> None:
+        self.write(3)
+        is_cut, lost = threading.Event(), []
+
+        def breaks(call: str) -> bool:
+            return call == "Join" and is_cut.is_set()
+
+        client = self.enterContext(jangada.Client(self.proxy(breaks, breaks), timeout=WAIT))
+        with Consumer(client, self.topic, self.topic, auto_commit=False, session_timeout=6,
+                      on_lost=lost.extend) as unheard:
+            self.read(unheard, 1)
+            is_cut.set()
+            with self.consumer() as other:
+                self.read(other, 3)
+            self.assertEqual(unheard.poll(0.1), [])
+            is_cut.clear()
+            self.write(1)
+            self.assertEqual((self.read(unheard, 1)[0].offset, len(lost)), (3, 3))
 
     def test_a_static_member_is_replaced_for_good(self) -> None:
         self.write(1)

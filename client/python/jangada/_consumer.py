@@ -20,6 +20,7 @@ from ._lag import lag_behind
 from ._member import Commit, Lease, Member, Request
 from ._nodes import PAUSE_SECONDS, Nodes
 from ._records import Record, TopicPartition
+from ._starts import Starts
 from ._topic_watch import TopicWatch
 from ._waiting import Deadline, Job, Signal, Waiter
 
@@ -53,6 +54,7 @@ class Subscription:
         self._news = Signal()
         self._lock = threading.RLock()  # guards all below
         self._fetcher = Fetcher(nodes, options, self._tell)
+        self._starts = Starts(options.start)
         self._watch: TopicWatch | None = None
         self._topics: list[str] = []  # as the member knows them
         self._member: Member | None = None
@@ -104,7 +106,7 @@ class Subscription:
             if await self._keep_up(waiter):
                 with self._lock:
                     self._commit_in_background()
-                    if (holding := self._holding) and not self.is_closed and not holding.lease.is_lost:
+                    if (holding := self._holding) and not self.is_closed and holding.member.is_sure_of(holding.lease):
                         records = self._fetcher.take(holding, max_records)
                         wake_in = min(wake_in, self._fetcher.start_at - time.monotonic())
             if records or deadline.has_passed():
@@ -170,6 +172,8 @@ class Subscription:
         if (member := self._join()) is None:
             return None
         member.skip_revoked()
+        if self._starts.lacks_first_topics:
+            return None
         return None if (lease := member.lease) is None or lease.is_released or lease.is_lost else lease
 
     async def _take_lease(self, waiter: Waiter) -> bool:
@@ -177,7 +181,7 @@ class Subscription:
             if self.is_closed or (lease := self._next_lease()) is None:
                 return False
             assert self._member
-            holding = Holding(self._member, lease)
+            holding = Holding(self._member, lease, self._starts)
         await self._fix_ends(waiter, holding, lease.partitions)
         with self._lock:
             if self.is_closed:
@@ -186,6 +190,7 @@ class Subscription:
         return True
 
     async def _fix_ends(self, waiter: Waiter, holding: Holding, coming: list[TopicPartition]) -> None:
+        self._starts.forget(where for where in coming if where in holding.lease.offsets)
         if self.options.start == "end" and (new := [where for where in coming if where not in holding.lease.offsets]):
             await waiter.call(lambda: fix_ends(self._nodes, self.options, holding, new))
             with self._lock:  # so that auto_commit keeps them through a rebalance that follows at once
@@ -217,7 +222,7 @@ class Subscription:
                 raise error.copy()
         if self._watch is None:
             self._watch = TopicWatch(self._nodes, options.subscribe.group, options.pattern or options.subscribe.topics,
-                                     self._tell)
+                                     self._starts, self._tell)
         if self._member is None and self._watch.topics:
             subscribe = Request.Subscribe()
             subscribe.CopyFrom(options.subscribe)
@@ -330,6 +335,7 @@ class Subscription:
                            if where.topic not in holding.replaced
                            and progress.topic_ids.get(where.topic) in (None, holding.topic_ids.get(where.topic))]
                 holding.committed.update(offsets)
+                self._starts.forget(where for where, _ in offsets)
                 for where, _ in offsets:
                     holding.sought.pop(where, None)
                 self._fetcher.note_committed(offsets, holding)

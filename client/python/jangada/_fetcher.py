@@ -80,8 +80,9 @@ class Fetcher:
 
     def _warn_of_replacement(self, name: str) -> None:
         self._topic_ids.pop(name, None)
-        LOG.warning("the topic %s was deleted and created again; group %s reads the new one from start=%r", name,
-                    self._options.subscribe.group, self._options.start)
+        start = self._options.start
+        LOG.warning("the topic %s was deleted and created again; group %s reads the new one from %s", name,
+                    self._options.subscribe.group, "its beginning" if isinstance(start, str) else start)
 
     def _go_back(self, holding: Holding, where: TopicPartition, offset: int) -> None:
         holding.committed.pop(where, None)

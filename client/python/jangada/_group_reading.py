@@ -40,9 +40,14 @@ def fix_ends(nodes: Nodes, options: GroupOptions, holding: Holding, partitions: 
     topic_ids = dict(holding.topic_ids)
     with contextlib.suppress(JangadaError):  # reading meets it again
         describe_same(nodes, {where.topic for where in partitions}, topic_ids, timeout=2 * START_SECONDS)
-        ends = ask_once(nodes, dict.fromkeys(partitions, "end"), options.reading.isolation, START_SECONDS).found
+        origins = holding.first_starts.origins(partitions, topic_ids)
+        places: dict[TopicPartition, Place] = {
+            where: "beginning" if holding.first_starts.is_young(where, topic_ids[where.topic]) else "end"
+            for where in partitions if where not in origins}
+        found = ask_once(nodes, places, options.reading.isolation, START_SECONDS).found
         holding.topic_ids.update((where.topic, topic_ids[where.topic]) for where in partitions)
-        holding.starts.update((where, end.offset) for where, end in ends.items())
+        for where, offset in (origins | {where: one.offset for where, one in found.items()}).items():
+            holding.begin_at(where, topic_ids[where.topic], offset)
 
 
 class GroupReading(Reading):
@@ -93,15 +98,19 @@ class GroupReading(Reading):
 
     def _locate(self, unknown: list[TopicPartition], handle: StreamHandle) -> Iterator[Piece | Setback]:
         holding, start = self._holding, self._group_options.start
-        found = committed_offsets(self._nodes, self._group_options.subscribe.group, unknown, self.topic_ids)
-        new: dict[TopicPartition, Place] = {
-            where: holding.assigned_at.get(where, start) for where in unknown
-            if start != "beginning" and holding.resumes_at(where, found.get(where)) is None}
-        starts = locate_once(self._nodes, new, self._options.isolation, self._patience)
+        topic_ids = dict(self.topic_ids)
+        found = committed_offsets(self._nodes, self._group_options.subscribe.group, unknown, topic_ids)
+        new = [where for where in unknown
+               if start != "beginning" and holding.resumes_at(where, found.get(where)) is None]
+        origins = holding.first_starts.origins(new, topic_ids)
+        places: dict[TopicPartition, Place] = {
+            where: "beginning" if holding.first_starts.is_young(where, topic_ids.get(where.topic, ""))
+            else holding.assigned_at.get(where, start) for where in new if where not in origins}
+        starts = locate_once(self._nodes, places, self._options.isolation, self._patience)
         if handle.is_cancelled:
             return
-        for where, answer in starts.found.items():
-            holding.starts.setdefault(where, answer.offset)
+        for where, offset in (origins | {where: one.offset for where, one in starts.found.items()}).items():
+            holding.begin_at(where, topic_ids.get(where.topic, ""), offset)
         for where in unknown:
             self._positions[where] = position = holding.resumes_at(where, found.get(where))
             if position is not None:

@@ -12,6 +12,7 @@ from ._member import Lease, Member, Request
 from ._offsets import Place
 from ._reading import ReadOptions
 from ._records import TopicPartition
+from ._starts import Starts
 from .v1 import group_pb2
 
 Listener = Callable[[list[TopicPartition]], object]
@@ -48,9 +49,10 @@ class Progress(NamedTuple):
 class Holding:
     """Of one lease."""
 
-    def __init__(self, member: Member, lease: Lease) -> None:
+    def __init__(self, member: Member, lease: Lease, first_starts: Starts) -> None:
         self.member = member
         self.lease = lease
+        self.first_starts = first_starts  # the consumer's, over all its leases
         self.unannounced: list[TopicPartition] = []  # on_assign has yet to succeed for these
         self.positions: dict[TopicPartition, int] = {}  # of the next record; absent: where the group is
         self.starts: dict[TopicPartition, int] = {}  # where the group had no offset; a rewind comes back to these
@@ -66,6 +68,10 @@ class Holding:
 
     def progress(self, group: str, offsets: dict[TopicPartition, int]) -> Progress:
         return Progress(group, self.lease, self.lease.generation, offsets, dict(self.topic_ids))
+
+    def begin_at(self, where: TopicPartition, topic_id: str, offset: int) -> None:
+        """For a partition without an offset of the group. The first answer holds."""
+        self.first_starts.note(where, topic_id, self.starts.setdefault(where, offset))
 
     def resumes_at(self, where: TopicPartition, committed: int | None) -> int | None:
         """Where a partition without a position goes on, given the group's offset. None: at the consumer's `start`."""

@@ -96,6 +96,7 @@ class Member:
         self._lock = threading.RLock()  # guards the leases, and all below
         self._held: list[Lease] = []
         self._stream: _Stream | None = None
+        self._heard_at = time.monotonic()  # when the group last showed that it counts this member
         self._is_leaving = False
         self._next_topics: list[str] | None = None
         self._numbers = itertools.count()
@@ -103,6 +104,13 @@ class Member:
         self.process = _fork.current
         _ALL.add(self)
         start_thread("member", self._run)
+
+    def is_sure_of(self, lease: Lease) -> bool:
+        """False also after a whole session without an answer: others may read its partitions by now."""
+        return not self._is_overdue() and not lease.is_lost  # in this order: an answer tells of a loss first
+
+    def _is_overdue(self) -> bool:
+        return time.monotonic() - self._heard_at > self._subscribe.session_timeout_ms / 1000
 
     def commit(self, lease: Lease, offsets: Sequence[group_pb2.GroupOffset]) -> Commit:
         """One try."""
@@ -227,7 +235,9 @@ class Member:
         try:
             for response in self._handle.hold(stream.node.groups.Join(self._requests(stream))):
                 stream.heard_at = time.monotonic()
+                was_settled = stream.is_settled
                 self._hear(stream, response)
+                self._note_answer(stream, was_settled)
             return self._is_leaving
         except grpc.RpcError as failure:
             if not (error := stream.node.error_of(failure)).retriable:
@@ -240,6 +250,17 @@ class Member:
             stream.outbox.put(None)
             for commit in stream.commits.values():
                 commit.finish(JangadaError("the stream to the group's coordinator broke", "UNAVAILABLE", True, True))
+
+    def _note_answer(self, stream: _Stream, was_settled: bool) -> None:
+        """After a pause of the process an answer may be old, so only a new stream confirms an overdue member."""
+        with self._lock:
+            was_overdue = self._is_overdue()
+            if was_overdue and was_settled and self._held:
+                self._handle.interrupt()
+            elif stream.is_settled:  # before that, a node also answers a member that the group has given up
+                self._heard_at = time.monotonic()
+        if was_overdue:
+            self._on_news()
 
     def _requests(self, stream: _Stream) -> Iterator[Request]:
         beat_at = time.monotonic() + HEARTBEAT_SECONDS
