@@ -11,13 +11,13 @@ jangada_library(jangada_grpc
     call/repair_strings.cc call/unary_call.cc
     access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc
     forwarding/forwarded_member.cc forwarding/forwarded_produce.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
-    forwarding/remote_leader.cc forwarding/retry.cc
+    forwarding/queue_leaders.cc forwarding/remote_leader.cc forwarding/retry.cc
     intake/health.cc intake/intake.cc intake/reflection_proxy.cc
     log/consume_call.cc log/cursor.cc log/log_service.cc log/produce_stream.cc log/quota_pacer.cc
     groups/group_arguments.cc groups/group_convert.cc groups/group_errors.cc groups/group_lag.cc
     groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc groups/group_stream.cc
     groups/incremental_member.cc
-    queues/held_deliveries.cc queues/queue_leaders.cc queues/queue_service.cc queues/queue_stream.cc queues/queue_worker.cc
+    queues/held_deliveries.cc queues/queue_service.cc queues/queue_stream.cc queues/queue_worker.cc
     queues/leader_service.cc queues/record_feed.cc
     transactions/transaction_convert.cc transactions/transaction_list.cc transactions/transaction_service.cc
     admin/admin_service.cc admin/cluster_config_service.cc admin/describe_partitions.cc admin/maintenance_service.cc

@@ -9,6 +9,7 @@
 #include "server/grpc/call/answer_cost.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/log/quota_pacer.h"
+#include "server/grpc/queues/outcomes.h"
 #include "server/grpc/queues/queue_worker.h"
 
 namespace jangada::server::grpc_api {

@@ -7,9 +7,8 @@
 #include "base/invalid.h"
 #include "server/broker/queue_messages.h"
 #include "server/grpc/call/status_map.h"
-#include "server/grpc/forwarding/retry.h"
+#include "server/grpc/forwarding/queue_leaders.h"
 #include "server/grpc/queues/leader_service.h"
-#include "server/grpc/queues/queue_errors.h"
 #include "server/grpc/queues/queue_stream.h"
 
 namespace jangada::server::grpc_api {
@@ -28,8 +27,9 @@ void WithQueue(UnaryCall* call, const std::string& name, bool must_exist, Then t
     return Error{ErrorCode::kUnknownTopic, ""};
   };
   call->forwarding().Resolve<QueuePtr>(
-      call->scope(), look_up, [call, name, then = std::move(then)](Result<QueuePtr> queue) mutable {
-        queue.ok() ? then(*std::move(queue)) : call->Fail(NoSuchQueue(name));
+      call->scope(), look_up,
+      [call, name, then = std::move(then)](const Result<QueuePtr>& queue) mutable {
+        queue.ok() ? then(*queue) : call->Fail(NoSuchQueue(name));
       });
 }
 
@@ -58,18 +58,7 @@ void ServeCreateQueue(UnaryCall* call, const v1::CreateQueueRequest* request,
       .owner = call->scope().owner,
       .by_grpc = true,
       .start_ms = *start_ms};
-  const auto attempt = [call, request, binding](Callback<Status> attempted) {
-    for (const std::string& topic : request->topics()) {
-      if (call->broker().metadata()->FindTopic(topic) != nullptr) continue;
-      return attempted(
-          Error{ErrorCode::kUnknownTopic, "There is no topic \"" + topic + "\"; create it first."});
-    }
-    call->broker().queues().Heartbeat(
-        binding, [attempted = std::move(attempted)](const QueueAssignment& bound) mutable {
-          attempted(bound.error == GroupError::kNone ? Status() : ErrorOfHeartbeat(bound));
-        });
-  };
-  Retry(call->scope(), /*idempotent=*/true, attempt, AnswerTo(call));
+  QueueLeaders(call->shared(), call->scope()).Bind(binding, AnswerTo(call));
 }
 
 void ServeAlterQueue(UnaryCall* call, const v1::AlterQueueRequest* request,

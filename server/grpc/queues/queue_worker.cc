@@ -7,7 +7,8 @@
 
 #include "base/invalid.h"
 #include "server/grpc/call/status_map.h"
-#include "server/grpc/queues/queue_errors.h"
+#include "server/grpc/forwarding/queue_errors.h"
+#include "server/grpc/queues/outcomes.h"
 
 namespace jangada::server::grpc_api {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "server/grpc/forwarding/queue_leaders.h"
 #include "server/grpc/log/quota_pacer.h"
-#include "server/grpc/queues/queue_leaders.h"
 
 namespace jangada::server::grpc_api {
 

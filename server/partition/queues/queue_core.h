@@ -53,6 +53,9 @@ class QueueCore {
     };
   }
 
+  /// Before the first part goes: another part's end may still call a completion of that one.
+  void End() { life_.reset(); }
+
   const PartitionCore& partition;
   const ReadLog read;
   const std::function<void()> on_change;
@@ -62,7 +65,7 @@ class QueueCore {
   DeliveryTable table;
 
  private:
-  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
 };
 
 /// The answer to a call that still waited when its leader of the queue went.

@@ -22,6 +22,7 @@ QueueLeader::QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t 
 }
 
 QueueLeader::~QueueLeader() {
+  core_.End();
   looks_soon_ = true;  // never again
   core_.executor().Cancel(timer_);
   watchers_.FailAll(QueueMoved());

@@ -1,9 +1,9 @@
-#include "server/grpc/queues/queue_leaders.h"
+#include "server/grpc/forwarding/queue_leaders.h"
 
 #include <utility>
 
-#include "base/invalid.h"
 #include "server/grpc/call/convert.h"
+#include "server/grpc/forwarding/queue_errors.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -46,14 +46,19 @@ static_assert(static_cast<int>(Verdict::kAccept) == v1::Settlement::ACCEPT &&
               static_cast<int>(Verdict::kRenew) == v1::Settlement::RENEW &&
               static_cast<int>(Verdict::kReturn) == v1::Settlement::RETURN);
 
-Verdict VerdictOf(v1::Settlement::Outcome outcome) { return static_cast<Verdict>(outcome); }
-
-Status CheckOutcome(v1::Settlement::Outcome outcome, int64_t delay_ms) {
-  if (outcome < v1::Settlement::ACCEPT || outcome > v1::Settlement::RETURN) {
-    return Invalid("A settlement needs an outcome: ACCEPT, RETRY, REJECT, RENEW or RETURN.");
-  }
-  if (delay_ms >= 0 && delay_ms <= kMaxQueueDelayMs) return {};
-  return Invalid("delay_ms must be from 0 to a year.");
+void QueueLeaders::Bind(const QueueHeartbeat& binding, Callback<Status> done) {
+  const auto attempt = [&broker = shared_.broker, binding](Callback<Status> attempted) {
+    for (const std::string& topic : binding.topics.value_or(std::vector<std::string>())) {
+      if (broker.metadata()->FindTopic(topic) != nullptr) continue;
+      return attempted(
+          Error{ErrorCode::kUnknownTopic, "There is no topic \"" + topic + "\"; create it first."});
+    }
+    broker.queues().Heartbeat(
+        binding, [attempted = std::move(attempted)](const QueueAssignment& bound) mutable {
+          attempted(bound.error == GroupError::kNone ? Status() : ErrorOfHeartbeat(bound));
+        });
+  };
+  Retry(scope_, /*idempotent=*/true, attempt, std::move(done));
 }
 
 CallScope QueueLeaders::Detached(int64_t timeout_us) const {

@@ -10,9 +10,11 @@ namespace jangada::server::grpc_api {
 
 class QueueLeaders {
  public:
-  /// Both outlive this. `scope` is that of the worker's stream.
+  /// Both outlive this. `scope` is that of the call or stream.
   QueueLeaders(ServiceContext& shared, const CallScope& scope) : shared_(shared), scope_(scope) {}
 
+  /// Has the queue read its topics. Unlike the others, it is repeated until the scope ends.
+  void Bind(const QueueHeartbeat& binding, Callback<Status> done);
   void Acquire(const QueueSeat& seat, int32_t max_records, Callback<Result<AcquiredRecords>> done);
   /// It alone ends when the scope is cancelled: the others change something.
   void Watch(const QueueSeat& seat, Callback<Result<bool>> done);
@@ -24,10 +26,5 @@ class QueueLeaders {
   ServiceContext& shared_;
   const CallScope& scope_;
 };
-
-/// REQUIRES: the outcome is one of the five.
-Verdict VerdictOf(v1::Settlement::Outcome outcome);
-/// kInvalidArgument.
-Status CheckOutcome(v1::Settlement::Outcome outcome, int64_t delay_ms);
 
 }  // namespace jangada::server::grpc_api
