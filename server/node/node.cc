@@ -238,12 +238,12 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
                                             rollback_guard.get());
   transport = std::make_unique<PeerTransport>(services->IdentityForPeers(), services->sink(),
                                               grpc_tls.get());
-  const size_t runs = allowance.Scale(queues::QueueMemory::kMaxRuns);
+  const size_t room = allowance.Scale(queues::QueueMemory::kMaxRuns);
   NodeServices::Surroundings surroundings{
       .store = *store,
       .network = *transport,
       .shards = {},
-      .base = {.workers = &workers, .queue_memory = std::make_shared<queues::QueueMemory>(runs)},
+      .base = {.workers = &workers, .queue_memory = std::make_shared<queues::QueueMemory>(room)},
       .coordinator_bytes = allowance.Scale(groups::kMaxShardBytes),
       .on_status_round = [this] { watch->Look(); },
       // Before that a client might be told of old topics and nodes, and believe it for minutes.
