@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from tests.fixture.local_cluster import ROOT, Cluster, wait_until
+from tests.server.console.console_client import Client
 
 COUNT, WAIT = 1000, 90
 
@@ -29,10 +30,10 @@ class GoExampleTest(unittest.TestCase):
         self.assertEqual(built.returncode, 0, built.stderr)
         self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
 
-    def start(self, name: str, program: str, *words: str) -> subprocess.Popen[bytes]:
+    def start(self, name: str, program: str, *words: str, node: int | None = None) -> subprocess.Popen[bytes]:
+        nodes = self.cluster.address(node) if node else self.cluster.addresses()
         with open(self.folder / f"{name}.out", "wb") as out, open(self.folder / f"{name}.err", "wb") as errors:
-            process = subprocess.Popen([self.folder / "bin" / program, self.cluster.addresses(), *words], stdout=out,
-                                       stderr=errors)
+            process = subprocess.Popen([self.folder / "bin" / program, nodes, *words], stdout=out, stderr=errors)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
@@ -83,6 +84,24 @@ class GoExampleTest(unittest.TestCase):
         self.finish("d", self.start("d", "member", "1"))
         self.assertEqual(self.lines("d.out")[0].split()[:2], [first, str(end + 2)])
         self.assertIn(f"offsets {end + 1} to {end + 1} of partition {first} were deleted", self.lines("d.err")[-1])
+
+        self.check_that_two_workers_accept_each_payment_and_reject_the_rest()
+
+    def check_that_two_workers_accept_each_payment_and_reject_the_rest(self) -> None:
+        """No test of its own, which would build the programs again. One payment is there already."""
+        for name, node in (("v", 2), ("w", 3)):
+            self.start(name, "worker", node=node)
+        self.cluster.run("produce", "payments", "--value", "no JSON", node=2)
+        self.finish("producer", self.start("producer", "producer", "50"))
+        api = Client(self.cluster.port("http", 2))
+
+        def totals() -> list[int]:
+            sums = [topic for queue in api.call("Queue/ListQueues")["queues"] for topic in queue["topics"]]
+            return [sum(int(one[field]) for one in sums) for field in ("accepted_total", "dead")]
+
+        wait_until(lambda: totals() == [51, 1], WAIT, "the workers", pause_seconds=0.1)
+        ids = {json.loads(line)["id"] for line in self.lines("v.out") + self.lines("w.out")}
+        self.assertEqual(ids, set(range(50)))
 
 
 if __name__ == "__main__":
