@@ -49,10 +49,11 @@ class PythonPackageTest(unittest.TestCase):
                  "jangada.Producer(client).send('events', 1)  # type: ignore[arg-type]",
                  "jangada.Producer(client, value_serializer=hex).send('events', b'')  # type: ignore[arg-type]",
                  "text: str | None = jangada.Consumer(client, 'g', 't').poll()[0].value  # type: ignore[assignment]",
+                 "word: str | None = next(iter(jangada.Worker(client, 'q', 't'))).value  # type: ignore[assignment]",
                  "admin.ListTopics(admin_pb2.DeleteTopicRequest())  # type: ignore[arg-type]"]
         (self.folder / "page.py").write_text("\n".join([*shown, *wrong]))
         run(TOOLS / "bin" / "mypy", "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "cache",
-            "--python-version", "3.10", "page.py", ROOT / "docs" / "examples" / "python" / "payments_worker.py",
+            "--python-version", "3.10", "page.py", *(ROOT / "docs" / "examples" / "python").glob("*_worker.py"),
             *(f"jangada/{file.name}" for file in self.folder.glob("jangada/*.py")), cwd=self.folder)
 
     def play(self, cases: str) -> None:
@@ -73,6 +74,9 @@ class PythonPackageTest(unittest.TestCase):
 
     def test_transactions_and_the_payments_service_work(self) -> None:
         self.play("transaction")
+
+    def test_the_worker_and_the_mail_service_work(self) -> None:
+        self.play("worker")
 
     def test_what_a_service_needs_works(self) -> None:
         self.play("service")

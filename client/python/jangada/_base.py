@@ -21,6 +21,7 @@ from ._partitioners import Partitioner, chooser
 from ._producer import Writer
 from ._read_topics import ReadTopics
 from ._reading import OutOfRange, ReadOptions
+from ._receiver import Receiver
 from ._record_batch import Compression, codec_named
 from ._records import Data, Key, SentKey, SentValue, TopicPartition, Value
 from ._security import File, choose
@@ -73,7 +74,7 @@ class BaseClient:
             raise ValueError(f"client_id has 1 to 255 characters of ASCII and no spaces, not {client_id!r}")
         self._choose = chooser(partitioner)
         self._new_nodes = functools.partial(Nodes, addresses, timeout, security, client_id)
-        self._users: set[BaseProducer[Any, Any] | BaseConsumer[Any, Any]] = set()  # those that are open
+        self._users: set[BaseProducer[Any, Any] | BaseConsumer[Any, Any] | Receiver] = set()  # those that are open
         self._open()
         _fork.current.add_client(self)
 
@@ -92,10 +93,10 @@ class BaseClient:
         read = self._read
         self._open()
         self._read = read.copy_after_fork()
-        for user in self._users:
+        for user in self._users.copy():
             user._after_fork()
 
-    def _adopt(self, user: "BaseProducer[Any, Any] | BaseConsumer[Any, Any]") -> None:
+    def _adopt(self, user: "BaseProducer[Any, Any] | BaseConsumer[Any, Any] | Receiver") -> None:
         if self._nodes.is_closed:
             raise closed("client")
         self._users.add(user)
@@ -105,7 +106,7 @@ class BaseClient:
         deadline = Deadline(timeout)
         errors: list[BaseException] = []
         # Producers come first: what a consumer commits may count on their records.
-        users = sorted(self._users.copy(), key=lambda user: isinstance(user, BaseConsumer))
+        users = sorted(self._users.copy(), key=lambda user: not isinstance(user, BaseProducer))
         try:
             for user in [None, *users]:
                 try:

@@ -5,12 +5,12 @@ import threading
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
-from . import _admin
+from . import _admin, _queues
 from ._base import BaseClient, BaseConsumer, BaseProducer
 from ._delivery import Delivery, in_callback
 from ._errors import JangadaError
 from ._nodes import StreamHandle
-from ._offsets import Isolation
+from ._offsets import Isolation, Place
 from ._reading import OutOfRange, Reading, ReadOptions, Start, read_topic
 from ._records import Data, Headers, Key, Message, Position, Record, SentKey, SentValue, TopicPartition, Value
 from ._waiting import BLOCKING, run
@@ -40,7 +40,7 @@ class Client(BaseClient):
     """A connection to a cluster; threads may share it, and do not wait for each other."""
 
     def close(self, timeout: float | None = None) -> None:
-        """Closes its producers and consumers too. Calls of other threads raise CLOSED; following `consume`s end."""
+        """Closes its producers, consumers and workers. Calls of other threads raise CLOSED; following consumes end."""
         _outside_callbacks(lambda: run(self._close(BLOCKING, timeout)))
 
     def __enter__(self: Self) -> Self:
@@ -111,6 +111,25 @@ class Client(BaseClient):
     def lag(self, group: str) -> dict[TopicPartition, int]:
         """How many records lie behind the group's committed offsets. Partitions that are down are left out."""
         return _admin.lag(self._nodes, group)
+
+    def create_queue(self, name: str, topics: str | Sequence[str], *, start: Place | None = None,
+                     configs: _queues.QueueSettings | None = None) -> None:
+        """Has a queue, new or not, read these topics. `start` counts in those that it did not read yet.
+
+        Without a `start` it begins at the beginning, unless its setting share.auto.offset.reset says otherwise.
+        """
+        _queues.create(self._nodes, name, topics, start, configs)
+
+    def alter_queue(self, name: str, configs: _queues.QueueSettings) -> None:
+        """Changes these settings: share.delivery.count.limit, ... None brings the default back."""
+        _queues.alter(self._nodes, name, configs)
+
+    def describe_queue(self, name: str) -> _queues.QueueDescription:
+        return _queues.describe(self._nodes, name)
+
+    def delete_queue(self, name: str) -> None:
+        """Deletes a queue without workers, with its settings. Its topics stay."""
+        _queues.delete(self._nodes, name)
 
 
 class Consumer(BaseConsumer[Key, Value]):

@@ -24,7 +24,7 @@ class JangadaError(Exception):
         self.maybe_done = maybe_done  # the call may have taken effect, or a part of it
         self.topic: str | None = None  # the partition concerned, where the node named one
         self.partition: int | None = None
-        self.offset: int | None = None  # of a record that could not be deserialized
+        self.offset: int | None = None  # of a record that could not be deserialized or settled
 
     def copy(self, maybe_done: bool | None = None) -> "JangadaError":
         """An error is raised as a copy wherever several callers may get it."""

@@ -15,14 +15,21 @@ from typing import Protocol
 import grpc
 
 from ._errors import JangadaError
+from ._waiting import BLOCKING, Deadline, Signal, run
 
 FINISH_SECONDS = 0.5  # for single calls to get their answers, since not all of them can be repeated
+PART_SECONDS = 2.0  # for nodes to end the streams of queue workers, whose locks then stay
 LEAVE_SECONDS = 10.0  # for threads to leave gRPC once their calls are cancelled; they usually need milliseconds
 
 
 class Connected(Protocol):
     def reset(self) -> None:
         """Cancels all calls; the next one connects again."""
+
+
+class Parting(Protocol):
+    def part(self) -> Signal | None:
+        """Asks the node to end a stream that must not be cancelled. The signal is set once it has ended."""
 
 
 class Inherited(Protocol):
@@ -75,9 +82,10 @@ class Process:
         self._forking = threading.RLock()
         self._was_idle = True
         self._keeper: grpc.Channel | None = None
-        self._lock = threading.RLock()  # guards the two sets
+        self._lock = threading.RLock()  # guards the sets
         self._connections: weakref.WeakSet[Connected] = weakref.WeakSet()
         self._clients: weakref.WeakSet[Inherited] = weakref.WeakSet()
+        self._partings: weakref.WeakSet[Parting] = weakref.WeakSet()
 
     def add_connection(self, connection: Connected) -> None:
         with self._lock:
@@ -86,6 +94,18 @@ class Process:
     def add_client(self, client: Inherited) -> None:
         with self._lock:
             self._clients.add(client)
+
+    def add_parting(self, parting: Parting) -> None:
+        with self._lock:
+            self._partings.add(parting)
+
+    def _end_streams(self) -> None:
+        with self._lock:
+            partings = list(self._partings)
+        deadline = Deadline(PART_SECONDS)
+        for ended in [parting.part() for parting in partings]:
+            if ended:
+                run(BLOCKING.wait(ended, deadline.left()))
 
     def _reset_connections(self) -> None:
         with self._lock:
@@ -101,6 +121,7 @@ class Process:
             self._keeper = grpc.insecure_channel("127.0.0.1:1")  # it makes no call, so it never connects
         self.calls.set_shut(True)
         self.calls.empties_within(FINISH_SECONDS)
+        self._end_streams()
         self.streams.set_shut(True)
         deadline = time.monotonic() + LEAVE_SECONDS
         while not self._was_idle and time.monotonic() < deadline:

@@ -9,7 +9,7 @@ from ._connection import Connection
 from ._errors import JangadaError, from_rpc
 from ._login import Login
 from ._security import Security
-from .v1 import admin_pb2_grpc, auth_pb2_grpc, group_pb2_grpc, log_pb2_grpc, transaction_pb2_grpc
+from .v1 import admin_pb2_grpc, auth_pb2_grpc, group_pb2_grpc, log_pb2_grpc, queue_pb2_grpc, transaction_pb2_grpc
 
 
 class Node:
@@ -30,6 +30,7 @@ class Node:
         self.admin = admin_pb2_grpc.AdminStub(channel)
         self.auth = auth_pb2_grpc.AuthStub(channel)
         self.groups = group_pb2_grpc.ConsumerGroupStub(channel)
+        self.queues = queue_pb2_grpc.QueueStub(channel)
         self.transactions = transaction_pb2_grpc.TransactionsStub(channel)
 
     def _metadata(self) -> list[tuple[str, str]]:

@@ -1,4 +1,4 @@
-"""Client, Producer and Consumer for asyncio. Arguments and rules are those of the blocking classes of the same names.
+"""Client, Producer, Consumer and Worker for asyncio. Arguments and rules are those of the blocking classes.
 
     async with jangada.aio.Client("127.0.0.1:7092") as client:
         await client.produce("events", "logged in", key="alice")
@@ -9,17 +9,18 @@ import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
-from . import _admin
+from . import _admin, _queues
 from ._base import BaseClient, BaseConsumer, BaseProducer
 from ._delivery import AsyncDelivery as Delivery
 from ._errors import JangadaError
-from ._offsets import Isolation
+from ._offsets import Isolation, Place
 from ._read_ahead import ReadAhead
 from ._reading import OutOfRange, Piece, ReadOptions, Start, read_topic
 from ._records import Data, Headers, Key, Message, Position, Record, SentKey, SentValue, TopicPartition, Value
 from ._waiting import ASYNCIO, Signal
+from ._worker import BaseWorker, Job
 
-__all__ = ["Client", "Consumer", "Delivery", "Producer"]
+__all__ = ["Client", "Consumer", "Delivery", "Producer", "Worker"]
 
 Self = TypeVar("Self")
 _RECORDS_PER_TURN = 500  # then other tasks run
@@ -98,6 +99,19 @@ class Client(BaseClient):
     async def lag(self, group: str) -> dict[TopicPartition, int]:
         return await asyncio.to_thread(_admin.lag, self._nodes, group)
 
+    async def create_queue(self, name: str, topics: str | Sequence[str], *, start: Place | None = None,
+                           configs: _queues.QueueSettings | None = None) -> None:
+        await asyncio.to_thread(_queues.create, self._nodes, name, topics, start, configs)
+
+    async def alter_queue(self, name: str, configs: _queues.QueueSettings) -> None:
+        await asyncio.to_thread(_queues.alter, self._nodes, name, configs)
+
+    async def describe_queue(self, name: str) -> _queues.QueueDescription:
+        return await asyncio.to_thread(_queues.describe, self._nodes, name)
+
+    async def delete_queue(self, name: str) -> None:
+        await asyncio.to_thread(_queues.delete, self._nodes, name)
+
 
 class Consumer(BaseConsumer[Key, Value]):
     """A member of a consumer group. Its callbacks may be coroutines. A poll that is cancelled loses no record."""
@@ -130,6 +144,39 @@ class Consumer(BaseConsumer[Key, Value]):
 
     async def __aexit__(self, kind: object, *_: object) -> None:
         await self._close(ASYNCIO, None, has_finished_work=kind is None)
+
+
+class Worker(BaseWorker[Key, Value]):
+    """A worker of a queue; tasks may share it. A poll that is cancelled has taken no record."""
+
+    def poll(self, timeout: float | None = None) -> Coroutine[Any, Any, Job[Key, Value] | None]:
+        """The job belongs to the task that calls this, also if `wait_for` awaits it in another."""
+        return self._after_other_tasks(ASYNCIO.caller(), timeout)
+
+    async def _after_other_tasks(self, poller: object, timeout: float | None) -> Job[Key, Value] | None:
+        await asyncio.sleep(0)  # they run even while records never run out
+        return await self._poll_unless_told(ASYNCIO, poller, timeout)
+
+    def __aiter__(self: Self) -> Self:
+        return self
+
+    def __anext__(self) -> Coroutine[Any, Any, Job[Key, Value]]:
+        return self._next(ASYNCIO.caller())
+
+    async def _next(self, poller: object) -> Job[Key, Value]:
+        await asyncio.sleep(0)
+        if (job := await self._poll(ASYNCIO, poller, None)) is None:
+            raise StopAsyncIteration
+        return job
+
+    async def close(self, timeout: float | None = None) -> None:
+        await self._receiver._close(ASYNCIO, timeout)
+
+    async def __aenter__(self: Self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
 
 
 class Producer(BaseProducer[SentKey, SentValue]):
