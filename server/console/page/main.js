@@ -13,6 +13,8 @@ import { nodeView } from "./node.js";
 import { fetchNodes, knowsNodesOf, otherConsoles } from "./node_list.js";
 import { nodesView } from "./nodes.js";
 import { overview } from "./overview.js";
+import { queueView } from "./queue.js";
+import { queuesView } from "./queues.js";
 import { quotasView } from "./quotas.js";
 import { poll, stopAllPolling } from "./refresh.js";
 import { isSignedIn, signOut, userName } from "./session.js";
@@ -44,6 +46,8 @@ function viewAt({ section, name, tab, query }) {
       return name ? topicView(name, tab, query) : topicsView();
     case "groups":
       return name ? groupView(name) : groupsView();
+    case "queues":
+      return name ? queueView(name) : queuesView();
     case "transactions":
       return transactionsView();
     case "nodes":

@@ -1,4 +1,4 @@
-"""The console of a closed cluster in headless Chromium: users, ACLs, calls to another node, and signing out."""
+"""The console of a closed cluster in headless Chromium: users, ACLs, queues, calls to another node, and signing out."""
 
 import contextlib
 import unittest
@@ -6,6 +6,7 @@ import unittest
 from tests.fixture.closed_cluster import ClosedCluster, Identity
 from tests.server.console.browser import Browser
 from tests.server.console.console_client import Client
+from tests.server.grpc.raw_client import RawClient
 
 PASSWORD = "água: doze letras"
 MARKUP = "<b>shop"
@@ -14,7 +15,7 @@ MARKUP = "<b>shop"
 class ClosedConsoleTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        settings = ["shards=1", "tls.http_mode=off"]
+        settings = ["groups.partitions=1", "shards=1", "tls.http_mode=off"]
         cls.cluster = cls.enterClassContext(ClosedCluster(nodes=2, settings=settings))
         cls.operator = cls.cluster.user("operator")
         cls.cluster.allow(cls.operator, "--cluster", "--operation", "all")
@@ -38,6 +39,56 @@ class ClosedConsoleTest(unittest.TestCase):
 
     def status_of(self, user: str, password: str) -> int:
         return Client(self.cluster.port("http"), password, user).send("/").status
+
+    def test_a_queue_is_shown_redriven_and_deleted(self) -> None:
+        page, name, keeper = self.page, f"{MARKUP}/mails?", self.cluster.user("keeper")
+        self.cluster.run("produce", "mails", "--create", *(f"--value={number}" for number in range(10)))
+        self.cluster.allow(keeper, "--topic", "mails", "--group", name, "--operation", "all")
+        self.addCleanup(self.cluster.run, "user", "delete", "keeper", "--yes")
+        self.addCleanup(self.cluster.run, "acl", "delete", "keeper", "--yes")
+        self.sign_in(keeper, "queues")
+        page.expect("td", "There are no queues yet.")
+        admin = self.enterContext(contextlib.closing(RawClient(self.cluster.address(1), self.cluster.admin)))
+        admin.call("Queue/AlterQueue", queue=name, set={"share.retry.backoff.ms": "3600000"})
+        worker = admin.open("Queue/Receive").send(
+            subscribe={"queue": name, "topics": ["mails"], "max_in_flight": 4, "client_id": MARKUP})
+        next(response for response in worker if response.deliveries)
+        worker.send(settlements=[{"topic": "mails", "offset": offset, "outcome": outcome}
+                                 for offset, outcome in enumerate(("REJECT", "REJECT", "RETRY"))])
+        page.expect("[aria-label=queues] tr", f"{name} working 1 3 4 1 2 ")
+        page.assert_fits_a_phone()
+
+        page.press(name)
+        page.expect("[aria-label=partitions] tr", "mails 0 2 10 3 4 1 2 ")
+        page.expect("[aria-label=workers] tr", f"{MARKUP} /127.0.0.1 1")
+        page.expect("[aria-label=settings] tr", "share.retry.backoff.ms 3600000 (1 h)")
+        self.assertEqual(page.texts("main b"), [])
+        page.assert_fits_a_phone()
+
+        self.cluster.run("topic", "trim", "mails", "--before", "1", "--yes")
+        page.press("Redrive dead records")
+        page.press("Redrive")
+        page.expect("dialog .error", "Redrove 1 record. 1 dead record can no longer be redriven: offset 0 of partition")
+        page.press("Cancel")
+        page.expect("[aria-label=partitions] tr", "mails 0 1 10 4 4 1 0 ")
+
+        admin.call("Admin/CreateTopic", name="letters")
+        admin.call("Queue/AlterQueue", queue=name, dead_letter_topic="letters")
+        admin.call("Admin/DeleteTopic", name="letters")
+        page.expect("[aria-label=settings] tr", "topic.name letters")
+        worker.send(settlements=[{"topic": "mails", "offset": 3, "outcome": "REJECT"}])
+        page.expect("[aria-label=partitions] td", "cannot write dead letters")
+        page.expect("[aria-label=partitions] small", "letters")
+        page.assert_fits_a_phone()
+
+        page.press("Delete queue")
+        for typed, refusal in (("mails", f"Type {name} to delete"), (name, "worker")):
+            page.fill("Type the queue's name to confirm", typed)
+            page.press("Delete")
+            page.expect("dialog .error", refusal)
+        self.assertEqual(worker.half_close().end(), "OK")
+        self.confirm("Delete", f"Deleted queue {name}.")
+        page.expect("td", "There are no queues yet.")
 
     def test_users_and_acls_are_listed_created_and_deleted(self) -> None:
         page = self.page

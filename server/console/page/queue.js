@@ -1,0 +1,148 @@
+// One queue: its backlog by partition, its workers and settings; redriving its dead records; deleting it.
+
+import { call } from "./api.js";
+import { Rate, Series, chart } from "./chart.js";
+import { badge, button, h, link, muted, route, show, titleBar } from "./dom.js";
+import { input, openDialog, select } from "./form.js";
+import { UNKNOWN, count, duration, plural, sum } from "./format.js";
+import { BACKLOG_COLUMNS, queueState, totalOf, troublesOf } from "./queues.js";
+import { Table } from "./table.js";
+
+const MAX_NAMED_RANGES = 5;
+
+function deleteQueue(name) {
+  openDialog({
+    title: `Delete queue ${name}`,
+    text: "Its settings, and which records are done, delayed or dead, are lost for good. Its topics stay.",
+    fields: [input("Type the queue's name to confirm", "name", { required: true })],
+    action: "Delete",
+    danger: true,
+    async submit(values) {
+      if (values.name !== name) throw new Error(`Type ${name} to delete the queue.`);
+      await call("Queue/DeleteQueue", { queue: name });
+      location.hash = route("queues");
+      return `Deleted queue ${name}.`;
+    },
+  });
+}
+
+function goneOffsets(outcomes) {
+  const ranges = outcomes.flatMap(({ partition, gone_offsets: gone }) =>
+    gone.map(({ first, last }) => `${first === last ? first : `${first} to ${last}`} of partition ${partition}`),
+  );
+  return ranges.slice(0, MAX_NAMED_RANGES).join(", ") + (ranges.length > MAX_NAMED_RANGES ? ", …" : "");
+}
+
+/** A redrive that left something undone throws, so that its report stays on the screen. */
+function reportOf(outcomes) {
+  const [redriven, left, gone] = ["redriven", "still_dead", "gone"].map((key) => sum(outcomes, (row) => row[key]));
+  const failed = outcomes.filter((row) => row.error);
+  const sentences = [
+    `Redrove ${plural(redriven, "record")}.`,
+    left > 0 && `The queue has no room for ${count(left)} more; redrive again later.`,
+    gone > 0 && `${plural(gone, "dead record")} can no longer be redriven: offset ${goneOffsets(outcomes)}.`,
+    failed.length > 0 && `${plural(failed.length, "partition")} failed: ${failed[0].error.message}`,
+  ].filter(Boolean);
+  if (sentences.length > 1) throw new Error(sentences.join(" "));
+  return sentences[0];
+}
+
+function redrive(name, partitions) {
+  const dead = new Map();
+  for (const row of partitions) dead.set(row.topic, (dead.get(row.topic) ?? 0) + Number(row.dead));
+  const choices = [...dead]
+    .sort((a, b) => b[1] - a[1])
+    .map(([topic, records]) => [topic, `${topic} (${plural(records, "dead record")})`]);
+  openDialog({
+    title: `Redrive queue ${name}`,
+    text: "The topic's dead records are delivered again, to this queue alone. Their deliveries count from one.",
+    fields: [select("Topic", "topic", choices)],
+    action: "Redrive",
+    async submit({ topic }) {
+      return reportOf((await call("Queue/RedriveQueue", { queue: name, places: { topic } })).partitions);
+    },
+  });
+}
+
+/** Leads to the first record that is not finished. */
+function startOffset({ topic, partition, start_offset: offset, silent }) {
+  const href = `${route("topics", topic, "records")}?${new URLSearchParams({ partition, from: "offset", offset })}`;
+  return silent ? UNKNOWN : h("a", { href, title: "Show the records from here" }, offset);
+}
+
+const troubleCell = (row) =>
+  row.silent ? badge("warning", "no answer") : [troublesOf(row), h("small", {}, row.hindrance_detail)];
+
+const PARTITION_COLUMNS = [
+  { title: "Topic", cell: (row) => [link("topics", row.topic), " ", troubleCell(row)], sort: (row) => row.topic },
+  { title: "Partition", number: true, cell: (row) => row.partition },
+  { title: "First unfinished", number: true, cell: startOffset },
+  { title: "End offset", number: true, cell: (row) => row.end_offset ?? UNKNOWN },
+  ...BACKLOG_COLUMNS,
+];
+
+const WORKER_COLUMNS = [
+  { title: "Worker", cell: (worker) => worker.worker_id },
+  { title: "Client", cell: (worker) => worker.client_id },
+  { title: "Host", cell: (worker) => worker.client_host },
+  { title: "Partitions", number: true, cell: (worker) => count(sum(worker.assignment, (of) => of.partitions.length)) },
+];
+
+function settingValue({ name, value, is_default: isDefault }) {
+  const notes = [name.endsWith(".ms") && value > 0 && duration(value), isDefault && "default"].filter(Boolean);
+  return [value ? h("code", {}, value) : "none", notes.length > 0 && muted(` (${notes.join(", ")})`)];
+}
+
+const SETTING_COLUMNS = [
+  { title: "Setting", cell: ({ name }) => h("code", {}, name) },
+  { title: "Value", wide: true, cell: settingValue },
+];
+
+export function queueView(name) {
+  const subtitle = h("span");
+  const redriving = h("span");
+  const charts = h("div", { class: "charts" });
+  const partitions = new Table({ label: "partitions", columns: PARTITION_COLUMNS, empty: "It reads no topic." });
+  const workers = new Table({ label: "workers", columns: WORKER_COLUMNS, empty: "No worker is in the queue now." });
+  const settings = new Table({ label: "settings", columns: SETTING_COLUMNS });
+  const history = { waiting: new Series(), oldest_age_ms: new Series(), dead: new Series() };
+  const accepted = new Rate();
+  return {
+    content: [
+      titleBar(
+        name,
+        subtitle,
+        redriving,
+        button("Delete queue", () => deleteQueue(name), { class: "danger" }),
+      ),
+      charts,
+      h("h2", {}, "Partitions"),
+      partitions.element,
+      h("h2", {}, "Workers"),
+      workers.element,
+      h("h2", {}, "Settings"),
+      settings.element,
+    ],
+    async refresh() {
+      const queue = await call("Queue/DescribeQueue", { queue: name });
+      const total = totalOf(queue.partitions, queue.silent_partitions.length);
+      for (const [field, series] of Object.entries(history)) series.add(total.silent ? undefined : total[field]);
+      accepted.observe(queue.partitions.map((row) => [`${row.topic}/${row.partition}`, row.accepted_total]));
+      show(subtitle, queueState(total, queue.workers.length));
+      show(redriving, total.dead > 0 && button("Redrive dead records", () => redrive(name, queue.partitions)));
+      show(
+        charts,
+        chart("Waiting", history.waiting, count),
+        chart("Age of the oldest", history.oldest_age_ms, duration),
+        chart("Dead", history.dead, count),
+        chart("Records accepted", accepted, (value) => `${count(value)}/s`),
+      );
+      partitions.update([
+        ...queue.silent_partitions.map((row) => ({ ...row, ...totalOf([], 1) })),
+        ...queue.partitions.map((row) => ({ ...row, ...totalOf([row]) })),
+      ]);
+      workers.update(queue.workers);
+      settings.update(queue.settings.sort((a, b) => a.is_default - b.is_default));
+    },
+  };
+}
