@@ -228,7 +228,8 @@ class JavaClient(MavenClient):
         super().install()
         self.version = self.PINNED[self.name]
         self.fetch_jars()
-        self.run("javac", "-d", "classes", "-cp", "lib/*", *self.source().glob("*.java"))
+        sources = self.source().glob("*.java" if self.version.startswith("3.") else "**/*.java")
+        self.run("javac", "-d", "classes", "-cp", "lib/*", *sources)
         self.words = ["java", "-XX:TieredStopAtLevel=1", "-cp",
                       f"{self.folder}/classes{os.pathsep}{self.folder}/lib/*", "Client"]
 

@@ -378,6 +378,11 @@ public class Client {
     }
   }
 
+  /** A class of the folder since-4, which does not compile with older clients. */
+  static Feature since4(String name) {
+    return () -> ((Feature) Class.forName(name).getConstructor().newInstance()).play();
+  }
+
   public static void main(String[] arguments) {
     Map<String, Feature> features = new HashMap<>(Map.of("create", Client::create, "idempotent", Client::idempotent,
         "assignment", Client::assignment, "timestamps", Client::timestamps, "headers", Client::headers, "nulls", Client::nulls,
@@ -387,6 +392,8 @@ public class Client {
     features.put("member", Client::member);
     features.put("transform", Transform::run);
     features.put("share", Share::run);
+    features.put("queues", since4("Queues"));
+    features.put("queue-worker", since4("QueueWorker"));
     features.put("send", Client::send);
     features.put("receive", Client::receive);
     features.put("reauthenticate", Client::reauthenticate);
