@@ -8,7 +8,7 @@
 # cargo), in the version that tests/interop/clients pins. A client that cannot be installed here is a skip.
 #
 #   --allow-skip     a skip does not fail the run; it is printed as a skip all the same
-#   --feature NAME   only this feature (may be given several times)
+#   --feature NAME   only this feature (may be given several times); `queues` includes queues-shared and tools-queues
 #   --security       only the features of a closed cluster: TLS, SASL, client certificates, ACLs
 #   --no-matrix      leave the matrix in docs/kafka-clients.md as it is
 #

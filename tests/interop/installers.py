@@ -8,6 +8,8 @@ import re
 import shutil
 import subprocess
 
+from tests.interop import queues
+
 CLIENTS_FOLDER = pathlib.Path(__file__).resolve().parent / "clients"
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "docs" / "examples"
 # What the programs of current releases can play with old ones.
@@ -39,8 +41,9 @@ class Client:
     def features(self, features):
         """Those that the client has."""
         return [name for name in features
-                if not name.startswith("tools-") and name != "restore" and (name != "example" or self.example() is not None)
-                and (name != "lacking" or self.name in ("confluent-kafka", "franz-go"))]
+                if not name.startswith("tools-") and name not in ("restore", "lacking")
+                and (name != "example" or self.example() is not None)
+                and (name not in queues.FEATURES or self.name in queues.CLIENTS)]
 
     def is_written_for(self, feature):
         """Whether its program can play a feature that the client has."""

@@ -7,7 +7,7 @@ works and with one sentence on stderr if not. On stdout it may ask for help, a w
 stdin: `@kill-leader` kills the node that leads partition 0 of TOPIC (it is started again after the program).
 The feature `group` is played by several processes (see play_group), `example` is a pair of docs/examples (see
 examples.py), exactly_once.py and read_committed.py play those of transactions, lost_answers.py that of retries,
-and secured.py those of a closed cluster. Python 3, standard library only.
+queues.py that of a queue which all clients share, and secured.py those of a closed cluster. Python 3, standard library only.
 """
 
 import argparse
@@ -29,6 +29,7 @@ from tests.interop import installers
 from tests.interop import lost_answers
 from tests.interop import matrix
 from tests.interop import nearest_replica
+from tests.interop import queues
 from tests.interop import read_committed
 from tests.interop import secured
 from tests.interop import transcripts
@@ -60,7 +61,8 @@ FEATURES = {
     "exactly-once": "exactly once, while nodes and the program are killed in its transactions",
     **compacted.FEATURES,
     **nearest_replica.FEATURES,
-    "lacking": "a share group or a streams group ends at once, with an error",
+    **queues.FEATURES,
+    "lacking": "a streams group ends at once, with an error",
     "example": "its pair in `docs/examples`, unchanged, with `localhost:9092`",
     "tools-topics": "`kafka-topics`: create, list, describe, more partitions, delete",
     "tools-configs": "`kafka-configs`: set, show, take back",
@@ -71,9 +73,11 @@ FEATURES = {
     "tools-verifiable": "`kafka-verifiable-producer`, `kafka-verifiable-consumer`",
     "tools-transactions": "`kafka-transactions`: list, describe, describe producers, find hanging, abort",
     "tools-cluster": "`kafka-features`, `kafka-metadata-quorum`, `kafka-cluster`",
-    "tools-lacking": "the tools of share groups and delegation tokens say that there are none",
+    "tools-queues": "`kafka-share-groups`, `kafka-console-share-consumer`, `kafka-groups`, `kafka-configs` for groups",
+    "tools-lacking": "`kafka-delegation-tokens` says that there are none",
     **secured.FEATURES,
 }
+OF_QUEUES = [*queues.FEATURES, "tools-queues"]
 
 
 class Stage:
@@ -188,6 +192,8 @@ def play_client(stage, client, features, closed_stage=None):
             continue
         if feature in nearest_replica.FEATURES and client.name not in nearest_replica.CLIENTS:
             continue
+        if feature == queues.SHARED:  # after all clients: see play_together
+            continue
         started = time.monotonic()
         topic = f"{client.name.replace('.', '-')}-{feature}-{os.getpid()}"
         try:
@@ -218,6 +224,18 @@ def play_client(stage, client, features, closed_stage=None):
     return results
 
 
+def play_together(stage, programs):
+    """The feature that the programs of several clients play in one run: "yes" or a sentence."""
+    started = time.monotonic()
+    try:
+        verdict, result = "ok: " + queues.play_shared(stage, programs, f"{queues.SHARED}-{os.getpid()}"), matrix.WORKS
+    except (Failed, subprocess.SubprocessError, RuntimeError, OSError) as error:
+        verdict, result = f"FAILED: {error}", str(error)
+    stage.mend()
+    harness.say(f"{', '.join(programs)}: {queues.SHARED} {verdict} ({time.monotonic() - started:.1f} s)")
+    return result
+
+
 def parse(words):
     parser = argparse.ArgumentParser(prog="interop.sh", description="Stock Kafka clients against three nodes.")
     parser.add_argument("clients", nargs="*", metavar="CLIENT")
@@ -233,6 +251,10 @@ def parse(words):
     if arguments.security:
         arguments.feature = [*(arguments.feature or []), *secured.FEATURES]
         arguments.clients = arguments.clients or [*secured.ERRORS, "kafka-tools"]
+    if "queues" in (arguments.feature or []):
+        arguments.feature += OF_QUEUES
+    if arguments.feature and set(arguments.feature) <= set(OF_QUEUES):
+        arguments.clients = arguments.clients or [*queues.CLIENTS, "kafka-tools"]
     return arguments
 
 
@@ -250,7 +272,7 @@ def main(words):
     folder = ROOT / "build" / "interop"
     folder.mkdir(parents=True, exist_ok=True)
     features = [name for name in FEATURES if not arguments.feature or name in arguments.feature]
-    skipped, columns = {}, {}
+    skipped, columns, workers = {}, {}, {}
     with tempfile.TemporaryDirectory(prefix="jangada-interop-") as scratch, \
             harness.Cluster() as cluster, secured.Stage() as closed_stage:
         transcript = pathlib.Path(scratch) / "transcript.txt"
@@ -265,6 +287,12 @@ def main(words):
                 harness.say(f"{name}: SKIPPED: {error}")
                 continue
             columns[name] = {"version": client.version, "results": play_client(stage, client, features, closed_stage)}
+            if name in queues.CLIENTS and queues.SHARED in features:
+                workers[name] = client.words
+        if workers:
+            result = play_together(stage, workers)
+            for name in workers:
+                columns[name]["results"][queues.SHARED] = result
         written = transcript.read_text() if transcript.exists() else ""
     if not arguments.no_matrix and not arguments.feature:
         matrix.write(ROOT / "docs" / "kafka-clients.md", columns, FEATURES)

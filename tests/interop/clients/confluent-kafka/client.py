@@ -10,6 +10,7 @@ from confluent_kafka import ShareConsumer
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions,
                                    NewTopic, ResourceType)
 
+import queue_worker
 import share
 import transform
 
@@ -311,20 +312,35 @@ def offsets():
             print(start, offset, one.key().decode(), (one.value() or b"null").decode())
 
 
-def lacking():
+def queues():
     make_topic()
-    reader = ShareConsumer({**CONNECTION, "group.id": TOPIC})
-    reader.subscribe([TOPIC])
-    deadline = time.monotonic() + SECONDS
-    try:
-        while time.monotonic() < deadline:
-            reader.poll(1.0)
-    except KafkaException as error:
-        return check("not supported" in str(error), f"the share consumer says: {error}")
-    sys.exit("the share consumer said nothing")
+    settings = {"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "3",
+                "share.heartbeat.interval.ms": "500"}
+    changes = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET) for name, value in settings.items()]
+    settle(admin().incremental_alter_configs([ConfigResource(ResourceType.GROUP, TOPIC, incremental_configs=changes)]))
+
+    def work(mode, jobs, wanted):
+        """`wanted`: the offset and the count of each delivery, in ascending order."""
+        produce([(None, job, None, None) for job in jobs])
+        got, deadline = [], time.monotonic() + SECONDS
+        with ShareConsumer({**CONNECTION, "group.id": TOPIC, "share.acknowledgement.mode": mode}) as worker:
+            worker.subscribe([TOPIC])
+            while len(got) < len(wanted):
+                check(time.monotonic() < deadline, f"only {len(got)} of {len(wanted)} deliveries came")
+                for message in worker.poll(0.2):
+                    got.append((message.offset(), message.delivery_count()))
+                    if mode == "explicit":
+                        worker.acknowledge(message, queue_worker.outcome(message))
+            errors = [error for error in worker.commit_sync().values() if error is not None]
+        check(not errors, f"the acknowledgements were answered with {errors}")
+        check(sorted(got) == wanted, f"expected the deliveries {wanted[:10]}, found {sorted(got)[:10]}")
+
+    work("explicit", [b"accept", b"reject", b"retry", b"fail"], [(0, 1), (1, 1), (2, 1), (2, 2), (3, 1), (3, 2), (3, 3)])
+    work("implicit", [b"accept"] * 3000, [(offset, 1) for offset in range(4, 3004)])
+    work("explicit", [b"accept"], [(3004, 1)])
 
 
-FEATURES = {"near": near, "offsets": offsets, "lacking": lacking,
+FEATURES = {"near": near, "offsets": offsets, "queues": queues, "queue-worker": queue_worker.main,
             "create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
             "commit": commit, "member": member, "send": send, "receive": receive, "transform": transform.main,

@@ -293,12 +293,6 @@ func near() {
 	}
 }
 
-func lacking() {
-	check(makeTopic(1) == nil, "the topic was not made")
-	err := client(kgo.ShareGroup(topic), kgo.ConsumeTopics(topic)).PollFetches(patient).Err()
-	check(err != nil && strings.Contains(err.Error(), "UNSUPPORTED_VERSION"), "the share consumer says: %v", err)
-}
-
 // See tests/interop/compacted.py.
 func offsets() {
 	end, fetchBytes := int64(must(strconv.Atoi(os.Getenv("END")))), int32(must(strconv.Atoi(os.Getenv("FETCH_BYTES"))))
@@ -326,7 +320,7 @@ func main() {
 	patient, cancel = context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	features := map[string]func(){
-		"near": near, "offsets": offsets, "lacking": lacking,
+		"near": near, "offsets": offsets, "queues": queues, "queue-worker": queueWorker,
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
 		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,

@@ -34,6 +34,7 @@ acls() { at_cluster kafka-acls org.apache.kafka.tools.AclCommand "$@"; }
 topics() { at_cluster kafka-topics org.apache.kafka.tools.TopicCommand "$@"; }
 configs() { at_cluster kafka-configs org.apache.kafka.tools.ConfigCommand "$@"; }
 groups() { at_cluster kafka-consumer-groups org.apache.kafka.tools.consumer.group.ConsumerGroupCommand "$@"; }
+share_groups() { at_cluster kafka-share-groups org.apache.kafka.tools.consumer.group.ShareGroupCommand "$@"; }
 offsets() { at_cluster kafka-get-offsets org.apache.kafka.tools.GetOffsetShell "$@"; }
 reassign() { at_cluster kafka-reassign-partitions org.apache.kafka.tools.reassign.ReassignPartitionsCommand "$@"; }
 elect() { at_cluster kafka-leader-election org.apache.kafka.tools.LeaderElectionCommand "$@"; }
@@ -67,6 +68,10 @@ create() { topics --create --topic "$TOPIC" --partitions "$1" --replication-fact
 produce() {
   tool kafka-producer-perf-test org.apache.kafka.tools.ProducerPerformance --topic "$TOPIC" --num-records "$1" --record-size 100 \
     --throughput -1 --producer-props bootstrap.servers="$BOOTSTRAP" "${@:2}"
+}
+work() {
+  at_cluster kafka-console-share-consumer org.apache.kafka.tools.consumer.ConsoleShareConsumer --topic "$TOPIC" --group "$TOPIC" \
+    --formatter-property print.offset=true --formatter-property print.delivery=true "$@"
 }
 reset() { groups --group "$TOPIC" --reset-offsets "$@"; }
 
@@ -230,6 +235,7 @@ case "$1" in
     features describe >"$scratch/features"
     says "transaction.version\s.*FinalizedVersionLevel: 2" <"$scratch/features"
     says "group.version\s.*FinalizedVersionLevel: 1" <"$scratch/features"
+    says "share.version\s.*FinalizedVersionLevel: 2" <"$scratch/features"
     quorum describe --status >"$scratch/quorum"
     says "^LeaderId: +[123]\$" <"$scratch/quorum"
     says '^CurrentVoters: .*("id": [123].*PEER://.*){3}' <"$scratch/quorum"
@@ -238,12 +244,41 @@ case "$1" in
     cluster list-endpoints --include-fenced-brokers | says "^3\s+127.0.0.1\s.*unfenced"
     refused "does not support UPDATE_FEATURES" features downgrade --feature transaction.version=1
     ;;
-  tools-lacking)
+  tools-queues)
     create 1
-    # It prints the error at once, and then sits out its time, as it does with Kafka.
-    (at_cluster kafka-console-share-consumer org.apache.kafka.tools.consumer.ConsoleShareConsumer --topic "$TOPIC" \
-      --timeout-ms 15000) >/dev/null 2>&1 || true
-    cat "$scratch/out" "$scratch/err" | says "does not support the share group protocol"
+    produce 10 | says "10 records sent"
+    queue=(--group "$TOPIC")
+    configs --alter "${queue[@]}" --add-config share.auto.offset.reset=earliest,share.delivery.count.limit=2 | says "Completed"
+    configs --describe "${queue[@]}" | says "share.delivery.count.limit=2 "
+    refused "share.record.lock.duration.ms must be" configs --alter "${queue[@]}" --add-config share.record.lock.duration.ms=5
+    work --max-messages 10 --release | says "^Offset:9\s+Delivery:1\s"
+    work --max-messages 10 | says "^Offset:9\s+Delivery:2\s"
+    configs --alter "${queue[@]}" --delete-config share.delivery.count.limit | says "Completed"
+    configs --describe "${queue[@]}" --all | says "share.delivery.count.limit=5 "
+    share_groups --list --state | says "^$TOPIC +Empty"
+    at_cluster kafka-groups org.apache.kafka.tools.GroupsCommand --list | says "^$TOPIC +Share +share"
+    groups --list | says_not "^$TOPIC\$"
+    share_groups --describe "${queue[@]}" | says "^$TOPIC +$TOPIC +0 +10 +0"
+    share_groups --reset-offsets "${queue[@]}" --topic "$TOPIC" --to-earliest --dry-run | says "$TOPIC +0 +0"
+    share_groups --reset-offsets "${queue[@]}" --topic "$TOPIC:0" --to-offset 7 --execute | says "$TOPIC +0 +7"
+    share_groups --describe "${queue[@]}" | says "^$TOPIC +$TOPIC +0 +7 +3"
+    work --max-messages 3 --reject | says "^Offset:7\s+Delivery:1\s"
+    share_groups --reset-offsets "${queue[@]}" --all-topics --to-datetime 2020-01-01T00:00:00.000 --execute | says "$TOPIC +0 +0"
+    java -XX:TieredStopAtLevel=1 -cp "$KAFKA_LIB/*" org.apache.kafka.tools.consumer.ConsoleShareConsumer \
+      --bootstrap-server "$BOOTSTRAP" --topic "$TOPIC" "${queue[@]}" >/dev/null 2>&1 &
+    member=$!
+    until TRANSCRIPT="" share_groups --describe "${queue[@]}" | grep -E " 0 +10 +0" >/dev/null; do kill -0 "$member"; done
+    share_groups --describe "${queue[@]}" --state | says "Stable +1"
+    share_groups --describe "${queue[@]}" --members --verbose | says "^$TOPIC .*127.0.0.1.* $TOPIC:0"
+    (share_groups --delete "${queue[@]}") >/dev/null 2>&1 || true
+    cat "$scratch/out" "$scratch/err" | says "GroupNotEmptyException|not EMPTY"
+    kill "$member" && wait "$member" || true
+    share_groups --delete-offsets "${queue[@]}" --topic "$TOPIC" | says "^$TOPIC +Successful"
+    share_groups --describe "${queue[@]}" | says "has no offset information"
+    share_groups --delete "${queue[@]}" | says "successful"
+    share_groups --list | says_not "^$TOPIC\$"
+    ;;
+  tools-lacking)
     : >"$scratch/empty.properties"
     refused "does not support CREATE_DELEGATION_TOKEN" at_cluster kafka-delegation-tokens org.apache.kafka.tools.DelegationTokenCommand \
       --create --max-life-time-period -1 --command-config "$scratch/empty.properties"
