@@ -6,9 +6,10 @@
 #   --against kafka   Apache Kafka 4.4.0 from Maven Central, three nodes each, on the disk and on a memory disk;
 #                     prints one table of ratios, aims and verdicts (--against kafka --help)
 #   --only everyday   in place of that table, one of the loads that services bring: small requests, many clients, Java
+#   --only queues     only the rows of queues: Java's share consumers in bulk, and with one record at a time
 #
-# Installs what that needs beside scripts/setup.sh (Java 17, Maven), where it is missing. Takes about a quarter of an
-# hour, 13 GB on each disk, which it frees again, and an otherwise idle machine.
+# Installs what that needs beside scripts/setup.sh (Java 17, Maven), where it is missing. Takes about 25
+# minutes, 13 GB on each disk, which it frees again, and an otherwise idle machine.
 # Exit: 0 measured, 1 not (or void: the machine was busy), 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"

@@ -1,5 +1,5 @@
 """Jangada against Apache Kafka on this machine: three nodes each, one system at a time, under the same loads from
-librdkafka with the same retention. Jangada always syncs before it acknowledges; Kafka does so only where the table
+librdkafka (queues: from Java) with the same retention. Jangada always syncs before it acknowledges; Kafka does so only where the table
 says it. A memory disk shows what the processor allows, the disk what the machine does.
 
 Kafka is warmed up until that makes it no cheaper. One table is printed at the end, also after a step has failed or the
@@ -17,12 +17,13 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from tests.bench import comparison_table, rival_kafka
 from tests.bench.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
 from tests.bench.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
 from tests.bench.everyday_loads import EverydayLoads, Rounds, take_turns
+from tests.bench.queue_loads import WORKERS, QueueLoads
 from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, free_offset
 
@@ -45,6 +46,11 @@ class Comparison:
             action(*arguments)
         except Exception as error:
             self.problems.append(f"FAILED: {name}: {error!r}")
+
+    def in_turns(self, title: str, loads: Mapping[str, Rounds]) -> None:
+        def measure() -> None:
+            self.problems += [f"FAILED: {name}: {title}: {error!r}" for name, error in take_turns(loads).items()]
+        self.step(title, measure)
 
     def on_memory_disk(self, name: str, loads: Loads) -> None:
         self.step(f"{name}: produce to the memory disk", loads.produce, "memory")
@@ -125,16 +131,33 @@ class Comparison:
             for title, load in loads.steps().items():
                 steps[title][name] = load
 
-        def measure(title: str) -> None:
-            failures = take_turns({name: load() for name, load in steps[title].items()})
-            self.problems += [f"FAILED: {name}: {title}: {error!r}" for name, error in failures.items()]
-
         with contextlib.ExitStack() as clusters:
             for name, programs in ((OURS, BIN), (RELEASED, self.options.released), (KAFKA, jars)):
                 if programs:
                     self.step(f"{name}: start", start, name, programs.resolve())
             for title in steps:
-                self.step(title, measure, title)
+                self.in_turns(title, {name: load() for name, load in steps[title].items()})
+
+    def queues(self, jars: pathlib.Path | None) -> None:
+        """The clusters run side by side, and one at a time has a load. The client is Kafka's, also without Kafka."""
+        running: dict[str, QueueLoads] = {}
+
+        def start(name: str) -> None:
+            folder, logs = self.disk / name, self.options.dir / "queues"
+            logs.mkdir(exist_ok=True)
+            client_jars = rival_kafka.fetch(self.options.dir)
+            system = (rival_kafka.Kafka([folder], free_offset(3), client_jars, logs) if name == KAFKA
+                      else rival_kafka.Jangada(folder, self.options.offset, BIN, logs))
+            clusters.enter_context(system)
+            loads = QueueLoads(system, self.figures[name], self.options)
+            clusters.enter_context(loads.started(client_jars, logs / f"{name}-client.log"))
+            running[name] = loads
+
+        with contextlib.ExitStack() as clusters:
+            for name in (OURS, KAFKA) if jars else (OURS,):
+                self.step(f"{name}: fill a queue", start, name)
+            for load in WORKERS:
+                self.in_turns(f"a queue, {load}", {name: loads.rounds(load) for name, loads in running.items()})
 
     def disk_speed(self) -> None:
         piece = 8 << 20
@@ -155,7 +178,8 @@ class Comparison:
 
     def measure(self, jars: pathlib.Path | None) -> None:
         if self.options.only:
-            {"transactions": self.transactions_alone, "everyday": self.everyday}[self.options.only](jars)
+            alone = {"transactions": self.transactions_alone, "everyday": self.everyday, "queues": self.queues}
+            alone[self.options.only](jars)
             return
         self.step("a plain fdatasync", self.sync_time)
         self.step(OURS, self.jangada, OURS, BIN)
@@ -165,6 +189,7 @@ class Comparison:
             self.step(KAFKA, self.kafka, jars)
         if self.options.released:
             self.step(RELEASED, self.jangada, RELEASED, self.options.released.resolve())
+        self.queues(jars)
 
     def report(self) -> int:
         options, figures = self.options, self.figures
@@ -172,8 +197,7 @@ class Comparison:
         print(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}: three nodes, 3 replicas, records of "
               f"1 KiB unless named; medians of {options.rounds} times {options.seconds:g} s.")
         if options.only:
-            alone = comparison_table.EVERYDAY_ROWS if options.only == "everyday" else comparison_table.TRANSACTION_ROWS
-            print("", comparison_table.table(figures, alone), "", sep="\n")
+            print("", comparison_table.table(figures, comparison_table.ROWS_ALONE[options.only]), "", sep="\n")
         else:
             print(f"The disk alone writes {comparison_table.shown(figures, PLAIN, 'disk speed')} MB/s.\n")
             rows = comparison_table.ROWS + (comparison_table.EXTRA_ROWS if options.extras else [])
@@ -182,6 +206,11 @@ class Comparison:
         if costs is not None and not rival_kafka.Kafka.is_warm(costs):
             print(f"Kafka may NOT have been warm: its gigabytes cost {[round(cost, 1) for cost in costs]} s; "
                   "raise --warmup-seconds or --warmup-gb.")
+        for load in WORKERS:
+            costs = figures[KAFKA].get(f"queue {load} warm-up cpu")
+            if costs and not rival_kafka.Kafka.is_warm(costs):
+                print(f"Kafka may NOT have been warm for a queue ({load}): its records cost "
+                      f"{[round(cost, 1) for cost in costs]} µs; raise --warmup-seconds.")
         if void := comparison_table.why_void(figures):
             self.problems.append(void)
         print(*self.problems, f"All figures and the nodes' logs are in {options.dir}.", sep="\n")
@@ -199,8 +228,9 @@ def parse_options() -> argparse.Namespace:
     add("--warmup-gb", type=int, default=30, help="the most that Kafka is warmed up with (%(default)s)")
     add("--warmup-seconds", type=float, default=300, help="the longest that Kafka is warmed up (%(default)s)")
     add("--without-kafka", action="store_true", help="measure Jangada only")
-    add("--only", choices=["transactions", "everyday"],
-        help="the rows of transactions alone; or in place of all rows those of everyday loads, with default retention")
+    add("--only", choices=comparison_table.ROWS_ALONE,
+        help="the rows of transactions or of queues alone; or in place of all rows those of everyday loads, with "
+             "default retention")
     add("--extras", action="store_true", help="also failover, start and idle processor")
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
@@ -209,8 +239,8 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.rounds < 1 or options.seconds <= 0 or options.space_gb <= 0:
         parser.error("--rounds, --seconds and --space-gb must be above 0")
-    if (options.only and options.extras) or (options.only == "transactions" and options.released):
-        parser.error("--only does not go with --extras, and --only transactions not with --released")
+    if (options.only and options.extras) or (options.only in ("transactions", "queues") and options.released):
+        parser.error("--only does not go with --extras, and --only transactions or queues not with --released")
     if options.released and not (options.released / "jangada-server").is_file():
         parser.error(f"{options.released} has no jangada-server; give --released the folder of the programs")
     options.dir = options.dir.resolve()

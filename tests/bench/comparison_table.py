@@ -35,6 +35,14 @@ TRANSACTION_ROWS = [
     Row("produce with a commit every 100 ms, against idempotent produce, memory disk, MB/s", "transactional produce",
         OURS, 0.9, more_is_better=True, their_figure="idempotent produce"),
 ]
+QUEUE_ROWS = [
+    Row("a queue in bulk, Java, 6 workers, 200 bytes, records acknowledged a second", "queue bulk rate", KAFKA, 2,
+        more_is_better=True),
+    Row("the same, processor, µs a record", "queue bulk cpu", KAFKA, 0.5),
+    Row("a queue with 32 workers that take one record at a time, records acknowledged a second", "queue single rate",
+        KAFKA, 2, more_is_better=True),
+    Row("the same, processor, µs a record", "queue single cpu", KAFKA, 0.5),
+]
 ROWS = [
     Row("produce in batches of 128 KiB, memory disk, MB/s", "memory produce", KAFKA, 2, 1.5, more_is_better=True),
     Row("the same, one disk for all nodes, MB/s", "disk produce", KAFKA, 1.5, more_is_better=True),
@@ -53,6 +61,7 @@ ROWS = [
     Row("processor of the store alone, s/GB", "store cpu", PLAIN, 2),
     Row("memory of a node with 1,000 partitions, after the load, MiB", "memory", KAFKA, 0.15),
     *TRANSACTION_ROWS,
+    *QUEUE_ROWS,
 ]
 
 
@@ -85,6 +94,7 @@ EVERYDAY_ROWS = [
     *with_latency("2,000 records/s to a consumer", "through-2000"),
     *with_latency("40 producers of 50 records/s", "slow", 0.4),
 ]
+ROWS_ALONE = {"transactions": TRANSACTION_ROWS, "everyday": EVERYDAY_ROWS, "queues": QUEUE_ROWS}  # by --only
 EXTRA_ROWS = [
     Row("kill -9 of a leader to the next acknowledgement, ms", "failover", KAFKA, 0.2),
     Row("start to the first acknowledgement, ms", "start", KAFKA, 0.1),

@@ -15,6 +15,7 @@ from tests.interop import installers
 from tests.interop import interop
 from tests.interop import lost_answers
 from tests.interop import matrix
+from tests.interop import queues
 from tests.interop import transcripts
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -175,6 +176,46 @@ class ConsumerProtocolTest(unittest.TestCase):
 
     def test_a_live_member_that_is_fenced_is_seen(self):
         self.refused("went on without a", "a lost 0")
+
+
+class QueuesTest(unittest.TestCase):
+    JOBS = {(0, 0): "accept", (0, 1): "reject", (0, 2): "fail"}
+    LETTERS = [queues.Letter((0, 1), 1), queues.Letter((0, 2), queues.DELIVERY_LIMIT)]
+    ACCEPTED = ["a got 0 0", "a accepting 0 0", "a accepted 0 0"]
+
+    def judge(self, lines, letters=LETTERS, counted=1):
+        judge = queues.Judge()
+        for line in lines:
+            judge.take(line)
+        judge.finish(self.JOBS, letters, counted)
+
+    def refused(self, sentence, *arguments):
+        with self.assertRaisesRegex(interop.Failed, sentence):
+            self.judge(*arguments)
+
+    def test_an_acceptance_without_an_answer_may_be_repeated_and_counts_if_the_queue_confirms_it(self):
+        unanswered = ["b got 0 0", "b accepting 0 0"]
+        self.judge(unanswered + self.ACCEPTED)
+        self.judge(unanswered)
+        self.refused("the queue has accepted 0 of 3", unanswered, self.LETTERS, 0)
+
+    def test_two_answered_acceptances_are_seen(self):
+        self.refused("two answered acceptances: by a and b", [*self.ACCEPTED, "b accepted 0 0"])
+
+    def test_a_lost_record_or_letter_is_seen(self):
+        self.refused(r"neither accepted nor dead, the first: \(0, 0\)", ["a got 0 0"])
+        self.refused(r"neither accepted nor dead, the first: \(0, 2\)", self.ACCEPTED, self.LETTERS[:1])
+
+    def test_a_wrong_letter_is_seen(self):
+        for fault, letter in (("two dead letters", self.LETTERS[0]), ("never produced", queues.Letter((1, 0), 5)),
+                              ("both accepted and dead", queues.Letter((0, 0), 5))):
+            self.refused(fault, self.ACCEPTED, [*self.LETTERS, letter])
+        self.refused("died before their last delivery", self.ACCEPTED, [self.LETTERS[0], queues.Letter((0, 2), 4)])
+
+    def test_the_feature_includes_the_shared_run_and_the_tools_and_installs_only_their_clients(self):
+        arguments = interop.parse(["--feature", "queues"])
+        self.assertEqual(set(arguments.feature), {"queues", "queues-shared", "tools-queues"})
+        self.assertEqual(arguments.clients, ["java-4", "confluent-kafka", "franz-go", "kafka-tools"])
 
 
 class ExamplesTest(unittest.TestCase):
