@@ -16,6 +16,7 @@ from tests.fixture.local_cluster import listens, wait_until
 
 JOB_BYTES = 200
 JOBS_A_SECOND = 500_000  # that the topic has for a round; a faster round ends early
+FILL_SECONDS = 600
 WORKERS = {"bulk": PARTITIONS, "single": 32}  # by load
 SYSTEMS = 2  # they share the disk's space, and the time to warm up
 
@@ -35,13 +36,13 @@ class QueueLoads(Loads):
         with log.open("w") as errors, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                                        stderr=errors, text=True) as self.client:
             try:
-                self.next_line()
+                self.next_line(FILL_SECONDS)
                 yield
             finally:
                 self.client.kill()
 
-    def next_line(self) -> str:
-        watchdog = threading.Timer(LOAD_SECONDS + 20 * self.options.seconds, self.client.kill)
+    def next_line(self, seconds: float = LOAD_SECONDS) -> str:
+        watchdog = threading.Timer(seconds + self.options.seconds, self.client.kill)
         watchdog.start()
         try:
             line: str = self.client.stdout.readline()

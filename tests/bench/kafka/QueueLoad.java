@@ -46,10 +46,11 @@ public class QueueLoad {
     admin.createTopics(List.of(new NewTopic(TOPIC, PARTITIONS, (short) 3))).all().get();
     byte[] value = new byte[recordBytes];
     new Random().nextBytes(value);
-    try (var producer = new KafkaProducer<>(settings(Map.of()), new ByteArraySerializer(), new ByteArraySerializer())) {
-      // A partition's first batch goes alone: behind a refused one, Kafka would take later ones out of order.
-      for (int partition = 0; partition < PARTITIONS; partition++) producer.send(new ProducerRecord<>(TOPIC, partition, null, value)).get();
-      for (long i = PARTITIONS; i < records; i++) {
+    // Workers get whole batches, so both systems must have the same: full ones of the default size, however fast they write.
+    var lingering = settings(Map.of("linger.ms", 1000));
+    try (var producer = new KafkaProducer<>(lingering, new ByteArraySerializer(), new ByteArraySerializer())) {
+      for (long i = 0; i < records; i++) {
+        if (i == PARTITIONS) producer.flush();  // A new partition may refuse its first batch, so that goes alone.
         producer.send(new ProducerRecord<>(TOPIC, (int) (i % PARTITIONS), null, value), (stored, error) -> {
           if (error != null) fail(error);
         });
