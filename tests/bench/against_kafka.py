@@ -1,6 +1,6 @@
 """Jangada against Apache Kafka on this machine: three nodes each, one system at a time, under the same loads from
-librdkafka (queues: from Java) with the same retention. Jangada always syncs before it acknowledges; Kafka does so only where the table
-says it. A memory disk shows what the processor allows, the disk what the machine does.
+librdkafka (queues: from Java) with the same retention. Jangada always syncs before it acknowledges; Kafka does so
+only where the table says it. A memory disk shows what the processor allows, the disk what the machine does.
 
 Kafka is warmed up until that makes it no cheaper. One table is printed at the end, also after a step has failed or the
 run was interrupted, and all records are deleted."""

@@ -1,6 +1,6 @@
 """The loads of `scripts/bench.sh --against kafka --only queues`: Java's share consumers work through a topic that was
-filled before (tests/bench/kafka/QueueLoad.java). A load is a generator that pauses after each round, so that the systems
-can take turns."""
+filled before (tests/bench/kafka/QueueLoad.java). A load is a generator that pauses after each round, so that the
+systems can take turns."""
 
 import contextlib
 import pathlib
@@ -30,8 +30,9 @@ class QueueLoads(Loads):
         """Starts the nodes and the client, which fills the topic."""
         self.system.start()
         wait_until(lambda: all(map(listens, self.system.ports)), 180, "the nodes to listen")
-        jobs = int(min(JOBS_A_SECOND * self.options.seconds, self.options.space_gb * GIGA / SYSTEMS / REPLICAS / JOB_BYTES))
-        command = [*java(jars, ()), str(TEMPLATES / "QueueLoad.java"), self.system.bootstrap(), str(jobs), str(JOB_BYTES)]
+        fitting = self.options.space_gb * GIGA / SYSTEMS / REPLICAS / JOB_BYTES
+        jobs = int(min(JOBS_A_SECOND * self.options.seconds, fitting))
+        command = [*java(jars, ()), *map(str, (TEMPLATES / "QueueLoad.java", self.system.bootstrap(), jobs, JOB_BYTES))]
         self.log = log
         with log.open("w") as errors, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                                        stderr=errors, text=True) as self.client:

@@ -102,7 +102,7 @@ class Judge:
             if places:
                 raise Failed(f"{len(places)} of {len(jobs)} records {fault}, the first: {min(places)}")
         if counted_as_accepted + len(dead) != len(jobs):
-            raise Failed(f"the queue has accepted {counted_as_accepted} of {len(jobs)} records, and {len(dead)} are dead")
+            raise Failed(f"the queue has accepted {counted_as_accepted} of {len(jobs)} records; {len(dead)} are dead")
 
 
 class Queue(contextlib.ExitStack):
