@@ -43,10 +43,11 @@ class QueueLoads(Loads):
                 self.client.kill()
 
     def next_line(self, seconds: float = LOAD_SECONDS) -> str:
+        assert self.client.stdout
         watchdog = threading.Timer(seconds + self.options.seconds, self.client.kill)
         watchdog.start()
         try:
-            line: str = self.client.stdout.readline()
+            line = self.client.stdout.readline()
         finally:
             watchdog.cancel()
         if not line:
