@@ -68,8 +68,10 @@ Status CheckQueueName(const ClusterMetadata& metadata, const std::string& name) 
     return Invalid("the name of a queue has 1 to 1,024 bytes of UTF-8");
   }
   if (metadata.feature_level >= kQueueFeatureLevel) return {};
-  if (metadata.cluster_id.IsZero()) {
-    return Error{ErrorCode::kUnavailable, "this node has not found its cluster yet"};
+  // A cluster that never had a topic finalizes by itself, at once.
+  if (metadata.next_group == ClusterMetadata().next_group) {
+    return Error{ErrorCode::kUnavailable,
+                 "the cluster is new, and not all its nodes are there yet"};
   }
   return Error{ErrorCode::kUnsupportedVersion,
                "the cluster has no queues (share groups) before its upgrade is finalized: run "

@@ -25,15 +25,13 @@ import json
 import pathlib
 import re
 import signal
-import socket
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple, Self
 
-from tests.fixture import harness
-from tests.fixture.bare_call import BareCall, field, framed
+from tests.fixture import harness, python_clients
 from tests.interop.program import SECONDS, Failed, Program, Words
 
 SHARED = "queues-shared"
@@ -58,7 +56,7 @@ Place = tuple[int, int]  # a partition and an offset
 
 def own_workers() -> dict[str, Words]:
     """Programs with the action `queue-worker` that use Jangada's own clients, by name. They join the stock clients."""
-    return {}
+    return {"jangada": [python_clients.with_clients(), pathlib.Path(__file__).with_name("own_worker.py")]}
 
 
 class Letter(NamedTuple):
@@ -132,11 +130,8 @@ class Queue(contextlib.ExitStack):
         return self
 
     def _configure(self) -> None:
-        pairs = (field(2, field(1, name.encode()) + field(2, value.encode())) for name, value in SETTINGS.items())
-        request = field(1, self.topic.encode()) + b"".join(pairs) + field(4, self.target.encode())
-        with socket.create_connection(("127.0.0.1", self.stage.cluster.port("grpc")), timeout=SECONDS) as connection:
-            if not BareCall(connection, "/jangada.v1.Queue/AlterQueue").finish(framed(request)):
-                raise Failed("the queue's settings were refused")
+        self.stage.cluster.run("queue", "create", self.topic, self.topic, "--dead-letters", self.target,
+                               *(f"--set={name}={value}" for name, value in SETTINGS.items()))
 
     def read_journal(self) -> None:
         *lines, self.unfinished_line = (self.unfinished_line + self.reader.read()).split("\n")

@@ -109,8 +109,9 @@ std::string QueueWorkload::WhyNotAtRest(const std::vector<server::QueueBacklog>&
   for (const server::QueueBacklog& backlog : backlogs) {
     const Records& jobs = jobs_[static_cast<size_t>(backlog.partition)];
     const auto far = std::ranges::count_if(jobs, [&](auto& job) { return watch_.IsFar(job); });
+    const bool is_trimmed = std::ssize(jobs) < backlog.end_offset;
     const bool adds_up =
-        plan_.trims || backlog.accepted_total + backlog.dead + far == backlog.end_offset;
+        is_trimmed || backlog.accepted_total + backlog.dead + far == backlog.end_offset;
     if (backlog.delayed == far && backlog.unfinished() == far && adds_up) continue;
     std::string why = "partition " + std::to_string(backlog.partition);
     for (const auto& [name, count] : {std::pair{"jobs", backlog.end_offset},

@@ -41,8 +41,14 @@ class QueueCore {
     const ClusterClock* clock = partition.context().date;
     return clock == nullptr ? executor().WallNowMs() : clock->AgreedNowMs(executor());
   }
+  /// Delays are counted from its date, which must not be too early. The others' clocks may only
+  /// seem to be some seconds behind, because their messages are slow.
   Moment Now() const {
-    return {executor().NowUs(), AgreedDateMs().value_or(partition.context().DateMs())};
+    constexpr int64_t kSlowMessageMs = 10'000;
+    const int64_t own_ms = executor().WallNowMs();
+    const int64_t agreed_ms = AgreedDateMs().value_or(partition.context().DateMs());
+    const bool may_be_right = own_ms > agreed_ms && own_ms - agreed_ms <= kSlowMessageMs;
+    return {executor().NowUs(), may_be_right ? own_ms : agreed_ms};
   }
 
   /// A completion that is dropped if this leader of the queue is gone.
