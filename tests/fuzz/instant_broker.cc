@@ -2,6 +2,7 @@
 
 #include "base/random.h"
 #include "storage/record_batch/record_batch.h"
+#include server / cluster / feature_level.h
 
 namespace jangada::fuzz {
 namespace {
@@ -36,6 +37,16 @@ InstantBroker::InstantBroker() : batch_(SomeBatch()) {
                                  .revision = server::kFirstRevision});
   }
   metadata->topics[topic->name] = topic;
+  metadata_ = std::move(metadata);
+}
+
+void InstantBroker::AddQueue() {
+  auto metadata = std::make_shared<server::ClusterMetadata>(*metadata_);
+  metadata->feature_level = server::kQueueFeatureLevel;
+  auto queues = std::make_shared<server::QueueSet>();
+  queues->Put(std::make_shared<server::QueueInfo>(server::QueueInfo{
+      .name = "q", .exists = true, .topics = {{KeyOf(*metadata->FindTopic("t")), {}}}}));
+  metadata->queues = std::move(queues);
   metadata_ = std::move(metadata);
 }
 

@@ -11,6 +11,7 @@
 
 #include "server/broker/broker.h"
 #include "tests/fuzz/instant_groups.h"
+#include "tests/fuzz/instant_queues.h"
 #include "tests/fuzz/instant_transactions.h"
 
 namespace jangada::fuzz {
@@ -23,12 +24,16 @@ class InstantBroker final : public server::Broker {
   void FailWith(std::optional<ErrorCode> code) {
     fail_ = code;
     transactions_.FailWith(code);
+    queues_.FailWith(code);
   }
 
+  /// Finalizes the upgrade, and has the queue "q" read the topic.
+  void AddQueue();
   void SetController(std::optional<NodeId> node) { controller_ = node; }
 
   InstantGroups& groups() override { return groups_; }
   InstantTransactions& transactions() override { return transactions_; }
+  InstantQueues& queues() override { return queues_; }
 
   void Produce(server::ProduceRequest request,
                Callback<Result<server::ProduceResult>> done) override;
@@ -87,6 +92,7 @@ class InstantBroker final : public server::Broker {
   std::optional<NodeId> controller_ = NodeId(1);
   InstantGroups groups_;
   InstantTransactions transactions_;
+  InstantQueues queues_{batch_};
 };
 
 /// The batch that each partition holds.

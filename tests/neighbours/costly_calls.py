@@ -21,6 +21,7 @@ def number(place: int, value: int) -> bytes:
 def element(message: Any, name: bytes, index: int) -> bytes:
     """A message with its names and its partition."""
     parts = [field(one.number, name) for one in message.fields if one.name in NAMES]
+    parts += [field(one.number, name + b"-queue") for one in message.fields if one.name == "queue"]
     return b"".join(parts + [number(one.number, index) for one in message.fields if one.name == "partition"])
 
 
@@ -55,6 +56,9 @@ def costly_requests(method: Any, name: bytes, has_rights: bool) -> Iterator[tupl
         yield "with millions of records", element(request, name, 0) + field(3, b"") * 7_000_000
     if method.name == "ProduceStream":
         yield "with millions of records", field(2, field(1, name) + field(3, b"") * 7_000_000)
+    if method.name == "Receive":
+        subscribe = field(1, field(1, name + b"-queue") + field(2, name) + number(3, 10_000))
+        yield "of many records", subscribe + field(2, field(1, name) + number(4, 2)) * 10_000
     if method.name == "Consume":
         partitions = b"".join(field(1, field(1, name) + number(2, n) + b"\x20\x01") for n in range(2))
         yield "of whole partitions", partitions + b"\x10\x01"

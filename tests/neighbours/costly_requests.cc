@@ -3,6 +3,8 @@
 // once with equal elements, once with different ones, and once beside long strings. All names begin
 // with "mine". The output alternates a line of description and a frame; requests that delete come
 // last.
+//
+//   costly_requests [--with-rights [ID_OF_THE_TOPIC]]
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -87,6 +89,28 @@ class Filler {
   std::optional<int32_t> element_;  // of the wide array, while that is filled
 };
 
+Uuid& IdOfMine() {
+  static Uuid id;
+  return id;
+}
+
+template <class Request>
+void PrepareForQueue(Request& request) {
+  if constexpr (requires { request.group_id; }) request.group_id = "mine-queue";
+  if constexpr (requires { request.group_ids; })
+    std::ranges::replace(request.group_ids, "mine", "mine-queue");
+  if constexpr (requires { request.groups; }) {
+    for (auto& group : request.groups) group.group_id = "mine-queue";
+  }
+  if constexpr (requires { request.member_id; }) request.member_id = "mine";
+  if constexpr (requires { request.max_records; }) request.max_records = INT32_MAX;
+  if constexpr (requires { request.session_epoch; }) {
+    for (ShareTopic& topic : request.topics) topic.id = IdOfMine();
+    // Each follows a fetch that has opened its session.
+    request.session_epoch = 1;
+  }
+}
+
 /// Sets what a request needs to get as far as possible.
 template <class Request>
 void Prepare(Request& request) {
@@ -112,6 +136,7 @@ void Prepare(Request& request) {
     request.group_id = "mine-joined-" + std::to_string(Request::kKey * 1000 + ++requests);
     request.rebalance_timeout_ms = 10'000;
   }
+  if constexpr (Request::kKey >= ShareGroupHeartbeatRequest::kKey) PrepareForQueue(request);
   if constexpr (std::is_same_v<Request, JoinGroupRequest>) {
     request.session_timeout_ms = 10'000;
     request.member_id.clear();
@@ -121,6 +146,10 @@ void Prepare(Request& request) {
 
 template <class Request>
 void Print(const Request& request, const std::string& description) {
+  if constexpr (requires { request.session_epoch, request.is_renewal; }) {
+    ShareFetchRequest opening{.group_id = request.group_id, .member_id = request.member_id};
+    if (request.session_epoch > 0) Print(opening, "that opens a session");
+  }
   const Api& api = *FindApi(Request::kKey);
   int16_t version = api.max_version;
   if constexpr (requires { Request::kTopicIdsSince; }) version = Request::kTopicIdsSince - 1;
@@ -225,5 +254,6 @@ void PrintAll(bool has_rights, testing::TypeList<Requests...>) {
 int main(int count, char** words) {
   namespace kafka = jangada::server::kafka;
   const bool has_rights = count > 1 && std::string(words[1]) == "--with-rights";
+  if (count > 2) kafka::IdOfMine() = jangada::Uuid::Parse(words[2]).value_or(jangada::Uuid());
   kafka::PrintAll(has_rights, kafka::testing::EveryRequest());
 }

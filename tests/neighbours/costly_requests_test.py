@@ -6,6 +6,7 @@ matter. Meanwhile a neighbour's records must be acknowledged. With VERBOSE=1 it 
 """
 
 import contextlib
+import json
 import os
 import re
 import struct
@@ -26,11 +27,11 @@ from tests.server.grpc.raw_client import METHODS, RawClient
 # Half of the election timeout; the node calls a longer turn a trouble.
 LONG_TURN_SECONDS = 0.25
 # These would take away what the other requests need.
-DELETING = ("DeleteTopic", "DeleteRecords", "DeleteGroup", "CompactTopic")
+DELETING = ("DeleteTopic", "DeleteRecords", "DeleteGroup", "DeleteQueue", "CompactTopic")
 
 
-def kafka_requests(has_rights: bool) -> Iterator[tuple[str, bytes]]:
-    words = ["--with-rights"] if has_rights else []
+def kafka_requests(has_rights: bool, topic_id: str = "") -> Iterator[tuple[str, bytes]]:
+    words = ["--with-rights", topic_id] if has_rights else []
     with subprocess.Popen([BIN / "costly_requests", *words], stdout=subprocess.PIPE) as writer:
         assert writer.stdout
         while description := writer.stdout.readline().decode().strip():
@@ -93,7 +94,8 @@ class CostlyRequestsTest(unittest.TestCase):
 
     def send_to_kafka(self, who: Identity, has_rights: bool) -> None:
         wire = None
-        for description, request in kafka_requests(has_rights):
+        topic_id = json.loads(self.cluster.run("topic", "describe", "mine", "-o", "json"))["id"]
+        for description, request in kafka_requests(has_rights, topic_id):
             wire = wire or KafkaWire(self.cluster.port("kafka"), who)
             began = time.monotonic()
             if wire.ask(request) is None or description.startswith("Sasl"):

@@ -41,25 +41,12 @@ void ClockWatch::Look(std::map<NodeId, NodeView>* nodes, size_t cluster_size) {
   }
   const std::optional<int64_t> most =
       cluster_size <= silent ? std::nullopt : MostAhead(clocks, cluster_size - silent);
-  date_.Tell(executor_, most ? std::optional(WithoutDelays(*most)) : std::nullopt);
+  date_.Tell(executor_, most);
   if (!most) return;  // they may differ: whose clock is right nobody can say
   for (const auto& [id, ahead_ms] : clocks) {
     nodes->at(id).clock_ahead_ms = ahead_ms - *most;
     Log(id, ahead_ms - *most);
   }
-}
-
-int64_t ClockWatch::WithoutDelays(int64_t ahead_ms) {
-  constexpr int64_t kLongestDelayMs = 15'000;
-  const int64_t steady_ms = executor_.NowUs() / 1000;
-  const Reading now{steady_ms, executor_.WallNowMs() + ahead_ms - steady_ms};
-  std::erase_if(readings_, [&now](const Reading& old) {
-    return old.date_less_steady_ms <= now.date_less_steady_ms ||
-           old.steady_ms < now.steady_ms - kLongestDelayMs ||
-           ClusterClock::IsFar(old.date_less_steady_ms - now.date_less_steady_ms);
-  });
-  readings_.push_back(now);
-  return ahead_ms + readings_.front().date_less_steady_ms - now.date_less_steady_ms;
 }
 
 void ClockWatch::Log(NodeId node, int64_t ahead_ms) {

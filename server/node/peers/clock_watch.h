@@ -8,7 +8,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "base/executor.h"
 #include "base/ids.h"
@@ -35,22 +34,13 @@ class ClockWatch {
   void Look(std::map<NodeId, NodeView>* nodes, size_t cluster_size);
 
  private:
-  struct Reading {
-    int64_t steady_ms = 0;  // this machine's monotonic clock
-    int64_t date_less_steady_ms = 0;
-  };
-
-  /// A status that was long on its way makes its sender's clock look late. So the date goes back
-  /// by a little only once that has lasted.
-  int64_t WithoutDelays(int64_t ahead_ms);
   /// Once for each clock that is found to be off, and once when it is right again.
   void Log(NodeId node, int64_t ahead_ms);
 
   const NodeId self_;
   const Executor& executor_;
   ClusterClock& date_;
-  std::vector<Reading> readings_;  // the recent ones that no later one has reached
-  std::set<NodeId> off_;           // as the log was told
+  std::set<NodeId> off_;  // as the log was told
 };
 
 }  // namespace jangada::server

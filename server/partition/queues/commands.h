@@ -18,7 +18,8 @@ enum class Doom : uint8_t { kNone = 0, kRejected = 1, kExhausted = 2 };
 /// A record that is not finished. Whether a worker holds it is known only to the leader.
 struct Unfinished {
   int32_t deliveries = 0;  // that have failed
-  int64_t due_ms = 0;      // since 1970; 0: now
+  /// Since 1970; 0: now. Up to a year: a delay that begins once a leader knows the date.
+  int64_t due_ms = 0;
   Doom doom = Doom::kNone;
   static void Fields(auto& m, auto& v) { v(m.deliveries), v(m.due_ms), v(m.doom); }
   friend bool operator==(const Unfinished&, const Unfinished&) = default;

@@ -7,6 +7,8 @@ namespace {
 
 /// So many runs fall due in one turn, which keeps it short.
 constexpr int kMostPromoted = 2'000;
+/// A lower due date is a delay that still lacks its beginning.
+constexpr int64_t kFirstDateMs = kMaxQueueDelayMs + 2;
 
 std::pair<int64_t, int64_t> OrderOf(OffsetRange range, const DeliveryTable::Standing& standing) {
   return {standing.phase == Phase::kReady ? standing.deliveries : standing.until, range.first};
@@ -82,7 +84,7 @@ void DeliveryTable::Lock(OffsetRange offsets, int32_t deliveries, const std::str
 
 void DeliveryTable::Delay(OffsetRange offsets, int64_t due_ms) {
   next_ = std::max(next_, offsets.end);
-  Put(offsets, {.due_ms = due_ms});
+  Put(offsets, {.due_ms = std::max(due_ms, kFirstDateMs)});
 }
 
 void DeliveryTable::Skip(OffsetRange offsets) {
@@ -90,11 +92,15 @@ void DeliveryTable::Skip(OffsetRange offsets) {
   Finish(offsets, Change::Kind::kSkip);
 }
 
-void DeliveryTable::Promote(int64_t date_ms) {
+void DeliveryTable::Promote(int64_t date_ms, Moment now) {
   for (int count = 0; count < kMostPromoted; ++count) {
     const Run* due = First(Phase::kDelayed);
     if (due == nullptr || due->value.until > date_ms) return;
-    runs_.Put(due->offsets, {.deliveries = due->value.deliveries});
+    if (due->value.until < kFirstDateMs) {
+      Put(due->offsets, {due->value.deliveries, now.date_ms + due->value.until});
+    } else {
+      runs_.Put(due->offsets, {.deliveries = due->value.deliveries});
+    }
   }
 }
 

@@ -23,7 +23,7 @@ enum class Phase : uint8_t { kReady, kDelayed, kLocked, kCondemned };
 
 struct Moment {
   int64_t us = 0;       // monotonic, for locks
-  int64_t date_ms = 0;  // for the dates at which records are due
+  int64_t date_ms = 0;  // from which delays are counted; 0: it is not known
 };
 
 class DeliveryTable {
@@ -77,8 +77,9 @@ class DeliveryTable {
               std::vector<OffsetRange>* not_held);
   void ReleaseAllOf(const std::string& member, Moment now);
   void ExpireLocks(Moment now);
-  /// Makes the first delayed runs ready that are due.
-  void Promote(int64_t date_ms);
+  /// Makes the first delayed runs ready that are due by `date_ms`, and dates those that were
+  /// delayed while no date was known. REQUIRES: one is known now.
+  void Promote(int64_t date_ms, Moment now);
   /// REQUIRES: they are condemned.
   void Bury(OffsetRange offsets);
   /// REQUIRES: they are dead.

@@ -46,8 +46,9 @@ class QueueCore {
   Moment Now() const {
     constexpr int64_t kSlowMessageMs = 10'000;
     const int64_t own_ms = executor().WallNowMs();
-    const int64_t agreed_ms = AgreedDateMs().value_or(partition.context().DateMs());
-    const bool may_be_right = own_ms > agreed_ms && own_ms - agreed_ms <= kSlowMessageMs;
+    const int64_t agreed_ms = AgreedDateMs().value_or(0);
+    const bool may_be_right =
+        agreed_ms > 0 && own_ms > agreed_ms && own_ms - agreed_ms <= kSlowMessageMs;
     return {executor().NowUs(), may_be_right ? own_ms : agreed_ms};
   }
 

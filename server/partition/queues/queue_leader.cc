@@ -153,7 +153,8 @@ void QueueLeader::CatchUpWithTime() {
       lock != nullptr && lock->value.until <= core_.executor().NowUs()) {
     table.ExpireLocks(core_.Now());
   }
-  if (table.runs(Phase::kDelayed) > 0) table.Promote(core_.AgreedDateMs().value_or(0));
+  const auto date_ms = table.runs(Phase::kDelayed) > 0 ? core_.AgreedDateMs() : std::nullopt;
+  if (date_ms) table.Promote(*date_ms, core_.Now());
   if (ready != table.records(Phase::kReady) || locked != table.records(Phase::kLocked)) LookSoon();
 }
 
@@ -184,7 +185,8 @@ void QueueLeader::ArmTimer(int64_t now_us) {
     at_us = std::min(at_us, lock->value.until);
   }
   if (const auto* delayed = core_.table.First(Phase::kDelayed); delayed && !watchers_.empty()) {
-    const int64_t left_ms = delayed->value.until - core_.AgreedDateMs().value_or(0);
+    const std::optional<int64_t> date_ms = core_.AgreedDateMs();
+    const int64_t left_ms = date_ms ? delayed->value.until - *date_ms : INT64_MAX;
     at_us = std::min(at_us, now_us + std::clamp<int64_t>(left_ms, 0, kLookAgainUs / 1000) * 1000);
   }
   if (!watchers_.empty() && acquirer_.IsFull()) at_us = std::min(at_us, now_us + kLookAgainUs);

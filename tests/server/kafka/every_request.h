@@ -24,6 +24,8 @@ using EveryRequest = TypeList<
     AlterUserScramCredentialsRequest, AddPartitionsToTxnRequest, AddOffsetsToTxnRequest,
     EndTxnRequest, WriteTxnMarkersRequest, TxnOffsetCommitRequest, DescribeProducersRequest,
     DescribeTransactionsRequest, ListTransactionsRequest, ConsumerGroupHeartbeatRequest,
-    ConsumerGroupDescribeRequest>;
+    ConsumerGroupDescribeRequest, ShareGroupDescribeRequest, ShareFetchRequest,
+    ShareAcknowledgeRequest, DescribeShareGroupOffsetsRequest, AlterShareGroupOffsetsRequest,
+    DeleteShareGroupOffsetsRequest>;
 
 }  // namespace jangada::server::kafka::testing

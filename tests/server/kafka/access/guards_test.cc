@@ -120,6 +120,31 @@ class KafkaGuards : public AccessFixture {
     covered_.insert(ListTransactionsRequest::kKey);  // refuses nobody
   }
 
+  void ExpectOfQueues() {
+    desk_.broker().AddQueue();
+    const std::vector worker = {Group(Op::kRead, "q"), Topic(Op::kRead)};
+    Expect(ShareGroupHeartbeatRequest{"q", "m", 0, {}, {{"t"}}}, worker);
+    const ShareFetchRequest fetch{
+        .group_id = "q", .member_id = "m", .max_records = 1, .topics = {{id_, {{}}}}};
+    Expect(fetch, worker);
+    Expect(*FindApi(ShareAcknowledgeRequest::kKey), worker, 0, [&](int16_t version) {
+      desk_.Connect();
+      Ask(fetch, version);
+      const ShareTopic accepted{id_, {{0, {{0, 1, {1}}}}}};
+      return ErrorsOf(ShareAcknowledgeRequest{"q", "m", 1, false, {accepted}}, version);
+    });
+    Expect(ShareGroupDescribeRequest{{"q"}}, {Group(Op::kDescribe, "q"), Topic(Op::kDescribe)});
+    Expect(DescribeShareGroupOffsetsRequest{{{"q", {{{"t", {0}}}}}}},
+           {Group(Op::kDescribe, "q"), Topic(Op::kDescribe)});
+    Expect(About("t", AlterShareGroupOffsetsRequest{"q"}), worker);
+    Expect(DeleteShareGroupOffsetsRequest{"q", {{"t"}}},
+           {Group(Op::kDelete, "q"), Topic(Op::kRead)});
+    Expect(DescribeConfigsRequest{{{ResourceType::kGroup, "q"}}},
+           {Group(Op::kDescribeConfigs, "q")});
+    Expect(IncrementalAlterConfigsRequest{{{ResourceType::kGroup, "q"}}},
+           {Group(Op::kAlterConfigs, "q")});
+  }
+
   const Uuid id_ = desk_.broker().metadata()->FindTopic("t")->id;
   std::set<int16_t> covered_;
 };
@@ -179,10 +204,10 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
   Expect(AlterUserScramCredentialsRequest{{{"alice", 1}}}, {Cluster(Op::kAlter)});
 
   ExpectOfTransactions();
+  ExpectOfQueues();
 
   covered_.insert({ListGroupsRequest::kKey, ApiVersionsRequest::kKey, SaslHandshakeRequest::kKey,
                    SaslAuthenticateRequest::kKey, DescribeClusterRequest::kKey});  // refuse nobody
-  covered_.insert(ShareGroupHeartbeatRequest::kKey);  // refuses everybody
   for (const Api& api : Apis()) EXPECT_TRUE(covered_.contains(api.key)) << api.name;
 }
 

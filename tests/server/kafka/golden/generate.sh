@@ -31,6 +31,8 @@ messages=(
   "55 55_describe_quorum 0 2" "76 76_share_group_heartbeat 1 1"
   "68 68_consumer_group_heartbeat 0 1" "69 69_consumer_group_describe 0 1"
   "34 34_alter_replica_log_dirs 0 2" "74 74_list_config_resources 0 1"
+  "77 77_share_group_describe 1 1" "78 78_share_fetch 1 2" "79 79_share_acknowledge 1 2"
+  "90 90_describe_share_group_offsets 0 1" "91 91_alter_share_group_offsets 0 0" "92 92_delete_share_group_offsets 0 0"
   "heads heads 0 2"
 )
 releases=(3.9.1 4.1.0 4.4.0)

@@ -177,8 +177,6 @@ TEST_F(KafkaNewerVersions, AMoveMayBeHeldToTheNumberOfReplicas) {
 }
 
 TEST_F(KafkaNewerVersions, WhatIsNotThereIsRefusedForGood) {
-  EXPECT_EQ(Ask(ShareGroupHeartbeatRequest{.group_id = "g"}, 1).error_code,
-            Code::kUnsupportedVersion);
   EXPECT_EQ(Ask(ListTransactionsRequest{.transactional_id_pattern = "("}, 2).error_code,
             Code::kInvalidRegularExpression);
 }

@@ -84,15 +84,6 @@ TEST_F(ClockWatchTest, AnothersWrongClockIsNamedAndChangesNothingHere) {
   EXPECT_NEAR(static_cast<double>(nodes.at(NodeId(1)).clock_ahead_ms), 0, 10);
 }
 
-TEST_F(ClockWatchTest, LateStatusesDoNotSetTheDateBackButClocksThatStayBehindDo) {
-  Look({{NodeId(2), Live(0)}, {NodeId(3), Live(0)}});
-  for (const int64_t behind_ms : {0, 4'000}) {
-    world_.RunFor(10 * kSecond);
-    Look({{NodeId(2), Live(-4'000)}, {NodeId(3), Live(-4'000)}});
-    EXPECT_EQ(date_.AgreedNowMs(executor_), executor_.WallNowMs() - behind_ms);
-  }
-}
-
 TEST_F(ClockWatchTest, AWrongClockOfItsOwnIsNotBelievedFromTheMomentItIsSet) {
   const auto others = [this] {
     return std::map<NodeId, NodeView>{{NodeId(2), Live(0)}, {NodeId(3), Live(0)}};

@@ -141,6 +141,20 @@ TEST(Queue, ALeaderWhoseClockIsAMinuteAheadOrUncheckedDeliversNothingEarly) {
   EXPECT_EQ(queue.Drain(), Offsets{0});
 }
 
+TEST(Queue, ADelayThatBeginsWhileNoDateIsAgreedIsCountedFromWhenOneIs) {
+  for (const int64_t wrong_ms : {-3'600'000, 3'600'000}) {
+    QueueCluster queue({{"share.retry.backoff.ms", "5000"}}, {.cluster_clock = true});
+    const int leader = queue.AwaitOpen();
+    queue.Add(1);
+    queue.executor(leader).SetWallShift(wrong_ms);
+    ASSERT_TRUE(queue.Settle("a", queue.Take("a", 1), server::Verdict::kRelease).ok());
+    queue.date(leader).Tell(queue.executor(leader), -wrong_ms);
+    EXPECT_TRUE(queue.Drain().empty());
+    queue.RunFor(6 * kSec);
+    EXPECT_EQ(queue.Drain(), Offsets{0});
+  }
+}
+
 TEST(Queue, ARecordThatKillsItsWorkerTakesNoOtherAlong) {
   QueueCluster queue(kWithLetters);
   queue.Add(500);
