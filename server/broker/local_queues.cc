@@ -181,6 +181,8 @@ void LocalQueues::CheckIsEmpty(const std::string& queue, Callback<Status> done) 
       return done(Error{ErrorCode::kUnavailable,
                         "the coordinator of queue '" + queue + "' does not answer; try again"});
     }
+    const auto owes_letters = [](const QueueBacklog& one) { return one.dying > 0; };
+    if (std::ranges::any_of(survey.backlogs, owes_letters)) return done(LettersAreOwed());
     if (survey.members.empty()) return done({});
     done(Error{ErrorCode::kFailedPrecondition,
                "queue '" + queue +

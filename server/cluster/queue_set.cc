@@ -63,6 +63,12 @@ Error NoSuchQueue(const std::string& name) {
   return {ErrorCode::kNotFound, "there is no queue '" + name + "'"};
 }
 
+Error LettersAreOwed() {
+  return {ErrorCode::kFailedPrecondition,
+          "the queue has dead letters to write; wait for that, or unset " +
+              std::string(kDeadLetterTopicKey) + " to give them up"};
+}
+
 Status CheckQueueName(const ClusterMetadata& metadata, const std::string& name) {
   if (name.empty() || name.size() > kMaxQueueNameBytes || !IsUtf8(name)) {
     return Invalid("the name of a queue has 1 to 1,024 bytes of UTF-8");

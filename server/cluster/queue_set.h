@@ -57,6 +57,8 @@ std::shared_ptr<const QueueInfo> FindQueue(const ClusterMetadata& metadata,
                                            const std::string& name);
 bool IsQueue(const ClusterMetadata& metadata, const std::string& name);
 Error NoSuchQueue(const std::string& name);
+/// Why a queue cannot be reset or deleted yet.
+Error LettersAreOwed();
 /// kInvalidArgument; kUnsupportedVersion below the feature level of queues.
 Status CheckQueueName(const ClusterMetadata& metadata, const std::string& name);
 

@@ -1,8 +1,8 @@
 #include "tests/fuzz/instant_broker.h"
 
 #include "base/random.h"
+#include "server/cluster/feature_level.h"
 #include "storage/record_batch/record_batch.h"
-#include server / cluster / feature_level.h
 
 namespace jangada::fuzz {
 namespace {

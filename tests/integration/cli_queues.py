@@ -101,6 +101,14 @@ class QueueCommandsTest(CliTest):
         self.assertEqual(self.work(jobs), ["record 2", "record 3"])
         self.table("queue delete", jobs)
 
+    def test_a_queue_that_owes_a_dead_letter_is_not_deleted(self):
+        jobs, letters = self.topic(records=1), self.topic()
+        self.table("queue create", jobs, jobs, "--dead-letters", letters, "--set", f"{LIMIT}=1")
+        self.table("topic delete", letters)
+        self.blocked_worker(jobs, 1)[0].kill()
+        wait_until(lambda: self.described(jobs)["dying"] == 1, PATIENCE, "the record to be condemned")
+        self.refused(5, "dead letters to write", "queue", "delete", jobs)
+
     def test_options_without_a_meaning_in_a_queue_are_refused(self):
         for words in (["--from", "beginning"], ["--until", "end"], ["--group", "g"], ["--incremental"], ["--latest"],
                       ["--partition", "0"], ["--isolation", "read-committed"]):

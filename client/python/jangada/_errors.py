@@ -63,4 +63,7 @@ def from_rpc(error: grpc.RpcError, address: str) -> JangadaError:
     if code := _BROKEN_CONNECTION.get(error.code(), "UNAVAILABLE" if is_reset else None):
         return JangadaError(f"{address} does not answer ({error.details()}); check that a node runs with this gRPC "
                             "address", code, retriable=True, maybe_done=True)
-    return JangadaError(f"{address}: {error.details()}", error.code().name, maybe_done=True)
+    said = error.details()
+    if not said and error.code() == grpc.StatusCode.UNIMPLEMENTED:
+        said = "the node does not know this call; it runs an older program"
+    return JangadaError(f"{address}: {said}", error.code().name, maybe_done=True)

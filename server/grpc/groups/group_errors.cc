@@ -66,7 +66,8 @@ Error ErrorOf(GroupError error, const std::string& group) {
     case GroupError::kInconsistentProtocol:
       return {ErrorCode::kFailedPrecondition,
               the_group +
-                  " has members that came by Kafka's protocol: a group's members must all "
+                  " has members that came by Kafka's protocol, or its name is a queue's. A group's "
+                  "members must all "
                   "use one protocol. Use another group, or wait until they have left."};
     case GroupError::kInvalidGroupId:
       return {ErrorCode::kInvalidArgument,

@@ -59,6 +59,7 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
            int64_t patience_us = kLastAnswersUs);
   void Fail(const Error& error);
   void GoOn();
+  void WithholdDenied();
   void WriteOn();
 
   ServiceContext& shared_;
@@ -150,9 +151,9 @@ void QueueStreamCall::OnRequest(const v1::ReceiveRequest& request) {
       return Fail({ErrorCode::kInvalidArgument, "A queue reads 100 topics at most."});
     }
     *subscription_.mutable_subscribe() = request.subscribe();
-    if (const grpc::Status allowed = CheckAccess(); !allowed.ok())
-      return End(allowed, std::nullopt);
   }
+  const grpc::Status allowed = subscription_.has_subscribe() ? CheckAccess() : grpc::Status::OK;
+  if (!allowed.ok()) return End(allowed, std::nullopt);
   if (const Status taken = worker_->Take(request); !taken.ok()) return Fail(taken.error());
   if (request.detach()) End(grpc::Status::OK, std::nullopt);
 }
@@ -206,6 +207,7 @@ void QueueStreamCall::End(const grpc::Status& status, std::optional<v1::Settleme
 void QueueStreamCall::GoOn() {
   if (!ending_ && !worker_->failure().ok()) Fail(worker_->failure().error());
   if (!is_half_closed_) worker_->GoOn();
+  WithholdDenied();
   WriteOn();
   if (!ending_) {
     const size_t open = worker_->unanswered() + static_cast<size_t>(line_->outbox.settled_size());
@@ -217,6 +219,15 @@ void QueueStreamCall::GoOn() {
   is_finished_ = true;
   shared_.meter.Ended(admission_.rule(), ending_->error_code());
   Finish(*ending_);
+}
+
+/// A deny holds at once, also for records that are locked already.
+void QueueStreamCall::WithholdDenied() {
+  if (is_writing_ || line_->outbox.deliveries_size() == 0) return;
+  const Status allowed = admission_.Authorize(subscription_);
+  if (allowed.ok()) return;
+  line_->outbox.clear_deliveries();
+  End(StatusOf(allowed.error(), nullptr, shared_.broker), v1::Settlement::RETURN);
 }
 
 void QueueStreamCall::WriteOn() {

@@ -183,6 +183,7 @@ class Reader {
   void Read(Uuid& id, bool) { id = Uuid::FromRaw(Take(16)).value_or(Uuid()); }
   void Read(std::string& text, bool) { ReadSized(text, Length<int16_t>(false).value_or(0)); }
   void Read(Bytes& bytes, bool) { bytes = Slice(Length<int32_t>(false).value_or(0)); }
+  void Read(Records& records, bool) { ReadSized(records, Length<int32_t>(false).value_or(0)); }
   template <class T>
   void Read(std::vector<T>& values, bool) {
     ReadElements(values, Length<int32_t>(false).value_or(0));

@@ -30,7 +30,11 @@ void BacklogWatch::DateOldest() {
   }
   if (std::exchange(oldest_offset_, offset) == offset) return;
   const auto on_read = [this, offset](const Result<FetchResult>& read) {
-    if (offset != oldest_offset_ || !read.ok() || read->batches.empty()) return;
+    if (offset != oldest_offset_) return;
+    if (!read.ok() || read->batches.empty()) {
+      oldest_offset_ = -1;  // so that it is read again
+      return;
+    }
     const auto header = storage::ReadBatchHeader(read->batches.front().bytes.view());
     oldest_ms_ = header.ok() ? header->max_timestamp_ms : -1;
   };
@@ -41,7 +45,7 @@ QueueBacklog BacklogWatch::Backlog() const {
   constexpr int64_t kWorkersRememberedUs = 60'000'000;
   const DeliveryTable& table = core_.table;
   const QueueState& applied = core_.applied();
-  const Moment now = core_.Now();
+  const Moment now{core_.executor().NowUs(), core_.partition.context().DateMs()};
   QueueBacklog backlog{.queue = applied.name,
                        .topic = core_.partition.where().topic,
                        .partition = core_.partition.where().partition,

@@ -44,13 +44,19 @@ std::string Courier::hindrance() const {
 
 Result<Courier::Target> Courier::FindTarget() const {
   const std::string& name = core_.config.dead_letter_topic;
-  const auto topic = core_.host().metadata()->FindTopic(name);
+  const ClusterMetadataPtr metadata = core_.host().metadata();
+  const auto topic = metadata->FindTopic(name);
   if (topic == nullptr) {
     return Error{ErrorCode::kUnknownTopic, "there is no topic '" + name + "'; create it"};
   }
   if (CleanupPolicyOf(topic->configs).compacts) {
     return Error{ErrorCode::kFailedPrecondition,
                  "topic '" + name + "' is compacted; set cleanup.policy=delete"};
+  }
+  const auto queue = FindQueue(*metadata, core_.applied().name);
+  if (queue != nullptr && queue->topics.contains(KeyOf(*topic))) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "the queue reads topic '" + name + "', so its letters would circle; name another"};
   }
   const auto place = static_cast<size_t>(core_.partition.where().partition);
   return Target{topic->partitions[place % topic->partitions.size()].group,

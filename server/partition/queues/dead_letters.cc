@@ -1,5 +1,6 @@
 #include "server/partition/queues/dead_letters.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/record_batch/records.h"
@@ -9,6 +10,9 @@ namespace {
 
 /// The names of the headers, their numbers and the cause, and the head of a batch.
 constexpr size_t kLetterOverheadBytes = 512;
+/// A record that fits its target only compressed is compressed once more on the shard.
+constexpr size_t kMostCompressedLetterBytes = 16 << 20;
+constexpr Compression kLetterCompression = Compression::kZstd;
 
 std::string CauseOf(const DeadRecord& dead) {
   std::string cause = dead.fate.doom == Doom::kRejected
@@ -28,16 +32,24 @@ size_t ContentBytes(const Record& record) {
   return bytes;
 }
 
+bool FitsCompressed(const Record& record, size_t most_bytes) {
+  storage::BatchBuilder builder(kLetterCompression);
+  builder.Add(record);
+  const Result<Bytes> batch = builder.Build();
+  return batch.ok() && batch->size() <= most_bytes;
+}
+
 void CopyInto(DeadRecord& dead, const storage::RecordView& view, size_t most_bytes) {
   dead.copy = DeadRecord::Copy::kTooLarge;
   const size_t least = view.key.value_or("").size() + view.value.value_or("").size() +
                        view.headers.size() + static_cast<size_t>(view.header_count);
-  if (least > most_bytes) return;
+  if (least > std::max(most_bytes, kMostCompressedLetterBytes)) return;
   Record record{.headers = storage::DecodeHeaders(view)};
   if (view.key) record.key.emplace(*view.key);
   if (view.value) record.value.emplace(*view.value);
-  if (ContentBytes(record) > most_bytes) return;
-  dead.copy = DeadRecord::Copy::kWhole;
+  const bool fits = ContentBytes(record) <= most_bytes;
+  if (!fits && !FitsCompressed(record, most_bytes)) return;
+  dead.copy = fits ? DeadRecord::Copy::kWhole : DeadRecord::Copy::kCompressed;
   dead.record = std::move(record);
 }
 
@@ -76,7 +88,9 @@ Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
 
 Result<Bytes> BuildLetters(const LetterHead& head, const Dispatch& dispatch,
                            std::span<const DeadRecord> records) {
-  storage::BatchBuilder builder;
+  const bool compresses =
+      std::ranges::count(records, DeadRecord::Copy::kCompressed, &DeadRecord::copy) > 0;
+  storage::BatchBuilder builder(compresses ? kLetterCompression : Compression::kNone);
   builder.SetProducer(dispatch.producer_id, 0, dispatch.sequence);
   for (const DeadRecord& dead : records) {
     Record letter = dead.record;

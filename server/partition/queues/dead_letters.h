@@ -14,11 +14,11 @@
 namespace jangada::server::queues {
 
 struct DeadRecord {
-  enum class Copy : uint8_t { kNotWanted, kWhole, kTooLarge, kGone };
+  enum class Copy : uint8_t { kNotWanted, kWhole, kCompressed, kTooLarge, kGone };
   int64_t offset = 0;
   Unfinished fate;
   Copy copy = Copy::kNotWanted;
-  Record record = {};  // with kWhole
+  Record record = {};  // with kWhole and kCompressed
 };
 
 struct LetterHead {
@@ -30,8 +30,8 @@ struct LetterHead {
 size_t LetterBytes(const LetterHead& head, const DeadRecord& dead);
 
 /// Gives the first of `wanted` their records from `batch`, until `most_bytes` are copied, and
-/// answers them. A record of more than `most_record_bytes` is kTooLarge. It costs as much as the
-/// batch expands to.
+/// answers them. A record of more than `most_record_bytes`, also compressed, is kTooLarge. It costs
+/// as much as the batch expands to.
 Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
                                                 std::vector<DeadRecord> wanted,
                                                 size_t most_record_bytes, size_t most_bytes);

@@ -152,6 +152,18 @@ void DeliveryTable::ExpireLocks(Moment now) {
   }
 }
 
+void DeliveryTable::UnlockAll() {
+  while (const Run* held = First(Phase::kLocked)) {
+    Place(held->offsets, {.deliveries = held->value.deliveries});
+  }
+}
+
+void DeliveryTable::ForgetDates() {
+  for (const Run& run : runs_.Within({0, next_})) {
+    if (run.value.phase == Phase::kDelayed && run.value.deliveries == 0) Put(run.offsets, {});
+  }
+}
+
 void DeliveryTable::Fail(const Run& held, std::optional<int64_t> delay_ms, Moment now) {
   const int32_t deliveries = held.value.deliveries + 1;
   if (deliveries >= config_.delivery_limit) return Condemn(held, Doom::kExhausted);

@@ -77,6 +77,10 @@ class DeliveryTable {
               std::vector<OffsetRange>* not_held);
   void ReleaseAllOf(const std::string& member, Moment now);
   void ExpireLocks(Moment now);
+  /// Without counting a delivery.
+  void UnlockAll();
+  /// Records that wait for the dates in their headers are due now.
+  void ForgetDates();
   /// Makes the first delayed runs ready that are due by `date_ms`, and dates those that were
   /// delayed while no date was known. REQUIRES: one is known now.
   void Promote(int64_t date_ms, Moment now);

@@ -76,7 +76,10 @@ std::map<uint64_t, PartitionQueues::Wanted> PartitionQueues::WantedQueues() cons
 /// what both agree on, and changes the log only when the metadata is confirmed to be current.
 void PartitionQueues::Reconcile(bool is_current) {
   if (core_.options().queue_host == nullptr || !core_.replica().IsReadyLeader()) return;
-  if (core_.in_trash()) return;
+  if (core_.in_trash()) {
+    for (const auto& [name, leader] : leaders_) leader->OnTrashed();
+    return;
+  }
   std::map<uint64_t, Wanted> missing = WantedQueues();
   std::vector<uint64_t> unwanted;
   for (const auto& [id, state] : core_.state().queues().all()) {
@@ -211,11 +214,7 @@ void PartitionQueues::Reset(const std::string& name, int64_t start,
   const Result<QueueLeader*> leader = Find(name);
   if (!leader.ok()) return done(leader.error());
   if (*leader == nullptr) return done(NotOpenYet());
-  if ((*leader)->Backlog().dying > 0) {
-    return done(Error{ErrorCode::kFailedPrecondition,
-                      "the queue has dead letters to write; wait for that, or unset " +
-                          std::string(kDeadLetterTopicKey) + " to give them up"});
-  }
+  if ((*leader)->Backlog().dying > 0) return done(LettersAreOwed());
   const auto answer = std::make_shared<Callback<Result<QueueOutcome>>>(std::move(done));
   const uint64_t id = (*leader)->id();
   const Status proposed =

@@ -30,6 +30,7 @@ QueueLeader::~QueueLeader() {
 
 void QueueLeader::UpdateConfig(const QueueConfig& config) {
   if (config == core_.config) return;
+  if (core_.config.heeds_deliver_at && !config.heeds_deliver_at) core_.table.ForgetDates();
   core_.config = config;
   acquirer_.DropBatches();
   LookSoon();
@@ -37,6 +38,11 @@ void QueueLeader::UpdateConfig(const QueueConfig& config) {
 
 void QueueLeader::OnLogChanged() {
   core_.table.Trim(core_.partition.state().log_start_offset());
+  LookSoon();
+}
+
+void QueueLeader::OnTrashed() {
+  core_.table.UnlockAll();
   LookSoon();
 }
 
@@ -81,29 +87,6 @@ void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
       [answer = std::move(answer), done = std::move(done)](const Status& logged) mutable {
         logged.ok() ? done(std::move(answer)) : done(logged.error());
       });
-}
-
-/// The dead runs are the applied ones, so one redrive must be applied before the next begins.
-void QueueLeader::Redrive(Callback<Result<QueueOutcome>> done) {
-  if (is_redriving_) {
-    return done(Error{ErrorCode::kUnavailable, "another redrive of the queue is under way"});
-  }
-  const QueueState& applied = core_.applied();
-  QueueOutcome outcome{.gone = applied.gone, .gone_offsets = applied.gone_offsets};
-  for (const auto& [first, run] : applied.dead.runs()) {
-    if (acquirer_.IsFull()) break;
-    core_.table.Reopen(run.offsets);
-    outcome.redriven += run.offsets.size();
-  }
-  outcome.still_dead = applied.dead.index().offsets - outcome.redriven;
-  journal_.Amend().forgets_gone = true;
-  is_redriving_ = true;
-  journal_.Await([outcome, go_on = core_.IfAlive([this] { is_redriving_ = false; }),
-                  done = std::move(done)](const Status& logged) mutable {
-    if (!logged.ok()) return done(logged.error());
-    go_on();
-    done(std::move(outcome));
-  });
 }
 
 QueueBacklog QueueLeader::Backlog() {

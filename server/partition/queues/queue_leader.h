@@ -1,14 +1,16 @@
 // QueueLeader: serves one queue in one partition, while this replica leads. Its parts share a
-// QueueCore: the Acquirer hands records out, the SettleJournal logs what became of them, and the
-// Courier writes dead letters. It has one timer, and none while the queue is idle. On the
-// partition's shard; a `done` must not destroy it.
+// QueueCore: the Acquirer hands records out, the SettleJournal logs what became of them, the
+// Courier writes dead letters, and the Redriver reopens dead records. It has one timer, and none
+// while the queue is idle. On the partition's shard; a `done` must not destroy it.
 #pragma once
 
 #include <cstdint>
+#include <utility>
 
 #include "server/partition/queues/acquirer.h"
 #include "server/partition/queues/backlog_watch.h"
 #include "server/partition/queues/courier.h"
+#include "server/partition/queues/redriver.h"
 #include "server/partition/queues/watchers.h"
 
 namespace jangada::server::queues {
@@ -24,11 +26,13 @@ class QueueLeader {
   void UpdateConfig(const QueueConfig& config);
   /// The log has more records, or has lost its first.
   void OnLogChanged();
+  /// No worker can settle what it holds any more.
+  void OnTrashed();
 
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
   void Watch(WatchQueue request, Watchers::Done done);
   void Acknowledge(const AcknowledgeRecords& request, Callback<Result<Acknowledged>> done);
-  void Redrive(Callback<Result<QueueOutcome>> done);
+  void Redrive(Callback<Result<QueueOutcome>> done) { redriver_.Redrive(std::move(done)); }
   QueueBacklog Backlog();
 
  private:
@@ -43,11 +47,11 @@ class QueueLeader {
   SettleJournal journal_{core_};
   Acquirer acquirer_{core_, journal_};
   Courier courier_{core_, journal_};
+  Redriver redriver_{core_, journal_, acquirer_};
   BacklogWatch backlog_{core_};
   Watchers watchers_;
 
   bool looks_soon_ = false;
-  bool is_redriving_ = false;
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = 0;
   size_t next_wakes_ = 1;

@@ -24,10 +24,21 @@ void NoteGone(QueueState& queue, OffsetRange offsets) {
   named.push_back(offsets);
 }
 
+/// A trim has counted as lost what a worker still held, and has settled since.
+void CountAsFound(QueueState& queue, OffsetRange trimmed) {
+  if (trimmed.empty()) return;
+  int64_t found = trimmed.size();
+  for (const auto& condemned : queue.unfinished.Within(trimmed)) found -= condemned.offsets.size();
+  queue.lost_total -= std::min(found, queue.lost_total);
+}
+
 void ApplyChange(QueueState& queue, const Change& change, int64_t log_start_offset) {
   const OffsetRange offsets = change.offsets.Within({0, queue.next});
   const OffsetRange in_log = offsets.Within({log_start_offset, queue.next});
   if (offsets.empty()) return;
+  const bool is_settled = change.kind == Change::Kind::kPut ? change.unfinished.doom != Doom::kNone
+                                                            : change.kind != Change::Kind::kSkip;
+  if (is_settled) CountAsFound(queue, offsets.Within({0, log_start_offset}));
   queue.unfinished.Erase(offsets);
   switch (change.kind) {
     case Change::Kind::kAccept: queue.accepted_total += offsets.size(); return;
@@ -123,11 +134,11 @@ int64_t CommandBytes::From(int64_t offset) const {
 
 void QueueStates::Apply(const OpenQueue& command) {
   QueueState& queue = by_id_[command.id];
-  queue = {.name = command.name,
-           .next = command.start,
-           .accepted_total = queue.accepted_total,
-           .dead_total = queue.dead_total,
-           .lost_total = queue.lost_total};
+  queue.name = command.name;
+  queue.next = command.start;
+  queue.unfinished = {};
+  queue.dead.Erase({command.start, INT64_MAX});
+  queue.dispatch.reset();
 }
 
 void QueueStates::Apply(const SettleQueue& command, OffsetRange log) {

@@ -35,6 +35,12 @@ class RangeMap {
   size_t size() const { return runs_.size(); }
   bool empty() const { return runs_.empty(); }
 
+  /// The first run that has an offset from `offset` on; nullptr: none.
+  const Run* FirstFrom(int64_t offset) const {
+    const auto found = FirstEndingAfter(offset);
+    return found == runs_.end() ? nullptr : &found->second;
+  }
+
   /// Copies of the runs that reach into `range`, cut to it.
   std::vector<Run> Within(OffsetRange range) const {
     std::vector<Run> found;

@@ -31,6 +31,7 @@ public class Generate {
       printHeads("response", ResponseHeaderData.SCHEMAS, ResponseHeaderData::new);
       return;
     }
+    if (!ApiKeys.hasId(Integer.parseInt(arguments[0]))) return;
     ApiKeys key = ApiKeys.forId(Integer.parseInt(arguments[0]));
     int first = Integer.parseInt(arguments[1]);
     int last = Integer.parseInt(arguments[2]);

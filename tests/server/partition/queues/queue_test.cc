@@ -220,6 +220,59 @@ TEST(Queue, ARedriveReopensEachDeadRecordOnceAndNamesThoseThatAreGone) {
   EXPECT_EQ(second.redriven + second.gone, 0);
 }
 
+TEST(Queue, ARedriveNamesWhatCompactionHasRemovedAlsoAfterAReset) {
+  QueueCluster queue({}, {.config = {.deletes_old = false, .retention_ms = -1, .compacts = true}});
+  for (int i = 0; i < 3; ++i) queue.Add(5, {}, 1);  // all of one key
+  ASSERT_TRUE(queue.Settle("a", queue.Take("a", 15), kReject).ok());
+  ASSERT_TRUE(queue.Order(Kind::kReset, 15).ok());
+  queue.partition(queue.Leader()).Compact([](const auto&) {});
+  queue.RunFor(40 * kSec);
+  const server::QueueOutcome outcome = queue.Order(Kind::kRedrive).value();
+  EXPECT_EQ(outcome.redriven, 1);
+  EXPECT_EQ(outcome.gone_offsets, (std::vector<server::OffsetRange>{{0, 14}}));
+  EXPECT_EQ(queue.Drain(), Offsets{14});
+  EXPECT_EQ(queue.Backlog().dead, 0);
+}
+
+TEST(Queue, ARecordThatIsTrimmedInFlightAndThenSettledIsNotLost) {
+  QueueCluster queue;
+  queue.Add(5);
+  queue.Take("a", 3);
+  ASSERT_TRUE(queue.DeleteRecords(queue.Leader(), 4).ok());
+  ASSERT_TRUE(queue.Settle("a", {0}, kAccept).ok());
+  ASSERT_TRUE(queue.Settle("a", {1}, kReject).ok());
+  EXPECT_EQ(queue.Backlog().lost_total, 2);
+}
+
+TEST(Queue, TheTrashEndsItsLocksAndTurningDatesOffFreesTheirRecords) {
+  QueueCluster queue(kWithDates);
+  queue.Add(2, {{1, INT64_MAX}});
+  ASSERT_EQ(queue.Take("a", 2), Offsets{0});
+  for (const bool in_trash : {true, false}) {
+    queue.partition(queue.Leader()).UpdateTopic("topic", in_trash);
+  }
+  EXPECT_EQ(queue.Drain(), Offsets{0});
+  queue.Define({});
+  EXPECT_EQ(queue.Drain(), Offsets{1});
+}
+
+TEST(Queue, ALetterIsCompressedIfItMustAndNeverGoesToATopicThatTheQueueReads) {
+  const char* copies = "errors.deadletterqueue.copy.record.enable";
+  QueueCluster queue({{server::kDeadLetterTopicKey, "topic"}, {copies, "true"}});
+  const std::string value(3 << 20, 'v');
+  storage::BatchBuilder builder(Compression::kGzip);
+  builder.Add({.timestamp_ms = queue.DateMs(), .value = value});
+  ASSERT_TRUE(queue.Produce(builder.Build().value()).ok());
+  ASSERT_EQ(OffsetsOf(queue.Acquire("a", 1).value()), Offsets{0});
+  ASSERT_TRUE(queue.Settle("a", {0}, kReject).ok());
+  queue.RunFor(10 * kSec);
+  EXPECT_EQ(queue.Backlog().hindrance, server::QueueHindrance::kDeadLetters);
+  queue.Define({{server::kDeadLetterTopicKey, "dead"}, {copies, "true"}});
+  queue.RunFor(10 * kSec);
+  ASSERT_EQ(queue.letters.size(), 1U);
+  EXPECT_TRUE(queue.letters[0].value == value);
+}
+
 TEST(Queue, RecordsThatAreTrimmedUnfinishedAreCounted) {
   QueueCluster queue;
   queue.Add(10);

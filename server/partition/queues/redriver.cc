@@ -1,0 +1,118 @@
+#include "server/partition/queues/redriver.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace jangada::server::queues {
+namespace {
+
+constexpr int kRedriveStepsOfTurn = 2'000;
+/// The operator's call must not time out. What is left by then is still dead.
+constexpr int64_t kLongestRedriveUs = 2'000'000;
+constexpr size_t kRedriveReadBytes = 64 << 10;
+constexpr size_t kMostNamedRanges = 200;
+
+}  // namespace
+
+Redriver::~Redriver() {
+  if (done_) done_(QueueMoved());
+}
+
+void Redriver::Redrive(Callback<Result<QueueOutcome>> done) {
+  if (std::exchange(is_busy_, true)) {
+    return done(Error{ErrorCode::kUnavailable, "another redrive of the queue is under way"});
+  }
+  done_ = std::move(done);
+  outcome_ = {.gone = core_.applied().gone, .gone_offsets = core_.applied().gone_offsets};
+  journal_.Amend().forgets_gone = true;
+  next_ = 0;
+  deadline_us_ = core_.executor().NowUs() + kLongestRedriveUs;
+  Walk();
+}
+
+OffsetRange Redriver::NextDead() const {
+  const auto* run = core_.applied().dead.FirstFrom(next_);
+  return run == nullptr ? OffsetRange() : run->offsets.Within({next_, INT64_MAX});
+}
+
+void Redriver::Walk() {
+  core_.on_change();
+  const int64_t clean_point = core_.partition.state().compaction().points().clean_point;
+  for (int steps = 0; steps < kRedriveStepsOfTurn; ++steps) {
+    const OffsetRange dead = NextDead();
+    if (dead.empty() || acquirer_.IsFull() || core_.executor().NowUs() > deadline_us_) {
+      return Finish();
+    }
+    if (dead.first >= clean_point) {
+      Reopen(dead, /*are_gone=*/false);
+    } else if (!Check(dead)) {
+      return;
+    }
+  }
+  core_.executor().Post(core_.IfAlive([this] { Walk(); }));
+}
+
+bool Redriver::Check(OffsetRange offsets) {
+  const auto go_on = [this](bool has_succeeded) {
+    core_.executor().Post(
+        core_.IfAlive([this, has_succeeded] { has_succeeded ? Walk() : Finish(); }));
+  };
+  const std::optional<BatchWindow::Stretch> stretch = window_.Find(offsets.first);
+  if (!stretch) {
+    core_.read({.offset = offsets.first, .max_bytes = kRedriveReadBytes},
+               core_.IfAlive([this, go_on, first = offsets.first](Result<FetchResult> read) {
+                 const bool is_read = read.ok();
+                 if (is_read) window_.Fill(*std::move(read), first);
+                 go_on(is_read && window_.Find(first));
+               }));
+    return false;
+  }
+  offsets = offsets.Within(stretch->offsets);
+  const std::shared_ptr<KeptBatch>& batch = stretch->batch;
+  if (batch == nullptr || !batch->has_holes()) {
+    Reopen(offsets, /*are_gone=*/batch == nullptr);
+  } else if (const std::optional<UnpackedBatch>& unpacked = batch->unpacked) {
+    const OffsetRange filled = unpacked->Filled(offsets);
+    Reopen(filled.empty() ? unpacked->Hole(offsets) : filled, /*are_gone=*/filled.empty());
+  } else {
+    RunAside(
+        core_.partition.options().workers, core_.turn, core_.executor(),
+        [stored = batch->stored] { return UnpackedBatch::Of(stored); },
+        core_.IfAlive([go_on, batch](Result<UnpackedBatch> result) {
+          if (result.ok()) batch->unpacked = *std::move(result);
+          go_on(batch->unpacked.has_value());
+        }));
+    return false;
+  }
+  return true;
+}
+
+void Redriver::Reopen(OffsetRange offsets, bool are_gone) {
+  next_ = offsets.end;
+  core_.table.Reopen(offsets);
+  (are_gone ? outcome_.gone : outcome_.redriven) += offsets.size();
+  if (!are_gone) return;
+  core_.table.Skip(offsets);
+  std::vector<OffsetRange>& named = outcome_.gone_offsets;
+  if (!named.empty() && named.back().end == offsets.first) {
+    named.back().end = offsets.end;
+  } else if (named.size() < kMostNamedRanges) {
+    named.push_back(offsets);
+  }
+}
+
+void Redriver::Finish() {
+  window_.Clear();
+  for (const auto& run : core_.applied().dead.Within({next_, INT64_MAX})) {
+    outcome_.still_dead += run.offsets.size();
+  }
+  journal_.Amend();  // so that the answer waits for all that was reopened before
+  journal_.Await([outcome = std::move(outcome_), rest = core_.IfAlive([this] { is_busy_ = false; }),
+                  done = std::exchange(done_, {})](const Status& logged) mutable {
+    if (!logged.ok()) return done(logged.error());
+    rest();
+    done(std::move(outcome));
+  });
+}
+
+}  // namespace jangada::server::queues

@@ -1,0 +1,44 @@
+// Redriver: makes a queue's dead records wait again, and finds those that compaction has removed.
+// It walks the applied dead runs, so one redrive must be applied before the next begins. On the
+// partition's shard.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "server/partition/queues/acquirer.h"
+
+namespace jangada::server::queues {
+
+class Redriver {
+ public:
+  Redriver(QueueCore& core, SettleJournal& journal, const Acquirer& acquirer)
+      : core_(core), journal_(journal), acquirer_(acquirer), window_(core.memory()) {}
+  ~Redriver();
+  Redriver(const Redriver&) = delete;
+  Redriver& operator=(const Redriver&) = delete;
+
+  void Redrive(Callback<Result<QueueOutcome>> done);
+
+ private:
+  /// The first dead offsets that it has not come by; empty: there are none.
+  OffsetRange NextDead() const;
+  void Walk();
+  /// For offsets that compaction may have touched. False: it waits, and walks on by itself.
+  bool Check(OffsetRange offsets);
+  void Reopen(OffsetRange offsets, bool are_gone);
+  void Finish();
+
+  QueueCore& core_;
+  SettleJournal& journal_;
+  const Acquirer& acquirer_;
+  BatchWindow window_;
+
+  bool is_busy_ = false;
+  Callback<Result<QueueOutcome>> done_;  // while it walks
+  QueueOutcome outcome_;
+  int64_t next_ = 0;
+  int64_t deadline_us_ = 0;
+};
+
+}  // namespace jangada::server::queues
