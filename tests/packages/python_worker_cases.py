@@ -155,6 +155,20 @@ class OneNodeTest(WorkerCase):
             renewed.ack().result(WAIT)
         self.assertRegex(" ".join(logged.output), "has lost the record at offset 0.*may deliver the record at offset 0")
 
+    def test_a_last_delivery_is_alone_with_its_worker_however_long_the_jobs_take(self) -> None:
+        self.client.alter_queue(self.name, {"share.delivery.count.limit": 2})
+        self.write("slow", "failing")
+        worker = self.worker(max_in_flight=4)
+        slow = self.take(worker, b"slow")
+        self.take(worker, b"failing").retry().result(WAIT)
+        self.assertIsNone(worker.poll(6))
+        slow.ack()
+        last = self.take(worker, b"failing", 2)
+        self.write("next")
+        self.assertIsNone(worker.poll(1))
+        last.ack()
+        self.take(worker, b"next").ack()
+
     def test_threads_share_a_worker_and_hold_no_more_than_it_allows(self) -> None:
         self.write(*map(str, range(200)))
         worker, all_hold = self.worker(max_in_flight=4, value_deserializer=int), threading.Barrier(4)

@@ -1,7 +1,5 @@
 #include "server/grpc/queues/held_deliveries.h"
 
-#include <algorithm>
-
 namespace jangada::server::grpc_api {
 
 HeldDeliveries::Held* HeldDeliveries::Find(const RecordPlace& place) {
@@ -16,12 +14,6 @@ std::vector<RecordPlace> HeldDeliveries::OlderThan(TimePoint Held::* moment,
     if (held.*moment <= limit) places.push_back(place);
   }
   return places;
-}
-
-bool HeldDeliveries::HasNewerThan(TimePoint limit, bool is_suspect) const {
-  return std::ranges::any_of(held_, [&](const auto& entry) {
-    return entry.second.is_suspect == is_suspect && entry.second.since > limit;
-  });
 }
 
 }  // namespace jangada::server::grpc_api

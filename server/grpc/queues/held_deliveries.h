@@ -22,7 +22,6 @@ class HeldDeliveries {
   struct Held {
     TimePoint since;      // its delivery, or the worker's last renewal
     TimePoint locked_at;  // the last time that its lock was known to be fresh
-    bool is_suspect = false;
   };
 
   size_t size() const { return held_.size(); }
@@ -33,8 +32,6 @@ class HeldDeliveries {
 
   /// Those for which `moment` is `limit` or earlier, ascending.
   std::vector<RecordPlace> OlderThan(TimePoint Held::* moment, TimePoint limit) const;
-  /// Whether one has come after `limit` that is, or is not, a suspect.
-  bool HasNewerThan(TimePoint limit, bool is_suspect) const;
 
  private:
   std::map<RecordPlace, Held> held_;

@@ -16,9 +16,8 @@ namespace {
 constexpr int64_t kDefaultWorkMs = 300'000;
 constexpr int64_t kLongestWorkMs = 86'400'000;
 constexpr int64_t kLongestRenewalUs = 10'000'000;
-/// A record that may kill its worker travels alone. But one slow record must hold up no other, so
-/// records that the worker has had for so long do not count.
-constexpr int64_t kAloneUs = 5'000'000;
+/// A last delivery waits so long for its worker to finish all else. Then another may take it.
+constexpr int64_t kLongestWaitAloneUs = 2'000'000;
 
 RecordPlace PlaceOf(const v1::Settlement& one) {
   return {{one.topic(), one.partition()}, one.offset()};
@@ -164,13 +163,12 @@ void QueueWorker::OnAssignment(const QueueAssignment& assignment) {
 
 void QueueWorker::GoOn() {
   if (is_leaving_) return;
-  if (suspect_ && !held_.HasNewerThan(AfterNow(-kAloneUs), /*is_suspect=*/false)) {
-    alone_until_ = AfterNow(kAloneUs);
-    Deliver(std::exchange(suspect_, std::nullopt).value());
+  if (last_chance_ && held_.Find(*last_chance_) == nullptr) {
+    last_chance_.reset();
+    kept_back_.reset();
   }
-  const bool has_suspect =
-      Now() < alone_until_ && held_.HasNewerThan(AfterNow(-2 * kAloneUs), true);
-  if (suspect_ || has_suspect || line_.outbox.deliveries_size() > 0) return;
+  if (kept_back_ && held_.size() == 1) Deliver(std::exchange(kept_back_, std::nullopt).value());
+  if (last_chance_ || line_.outbox.deliveries_size() > 0) return;
   feed_.Take(max_in_flight_ - static_cast<int32_t>(held_.size() + overdue_.size()));
 }
 
@@ -179,11 +177,19 @@ void QueueWorker::OnLoad(RecordFeed::Load load) {
   Settlements unwanted;
   for (const v1::ReceiveResponse::Delivery& one : load.deliveries) {
     if (is_leaving_) unwanted.push_back(SettlementOf(PlaceOf(one), v1::Settlement::RETURN));
-    if (!is_leaving_) held_.Put(PlaceOf(one), {Now(), Now(), load.is_suspect});
+    if (!is_leaving_) held_.Put(PlaceOf(one), {Now(), Now()});
   }
   if (is_leaving_) return Send(std::move(unwanted), Origin::kNode);
-  if (!load.is_suspect) return Deliver(std::move(load));
-  suspect_ = std::move(load);
+  const bool is_last = load.is_suspect && !load.deliveries.empty() &&
+                       load.deliveries.front().delivery_count() >= Config().delivery_limit;
+  if (!is_last) return Deliver(std::move(load));
+  last_chance_ = PlaceOf(load.deliveries.front());
+  kept_back_ = std::move(load);
+}
+
+QueueConfig QueueWorker::Config() const {
+  const auto queue = FindQueue(*line_.shared.broker.metadata(), line_.queue);
+  return queue == nullptr ? QueueConfig() : queue->config;
 }
 
 void QueueWorker::Deliver(RecordFeed::Load load) {
@@ -191,8 +197,7 @@ void QueueWorker::Deliver(RecordFeed::Load load) {
   line_.outbox_share.GrowTo(load.bytes);
   for (v1::ReceiveResponse::Delivery& one : load.deliveries) {
     HeldDeliveries::Held* held = held_.Find(PlaceOf(one));
-    if (held == nullptr) continue;  // it was lost while it waited to be sent alone
-    held->since = Now();
+    if (held != nullptr) held->since = Now();
     *line_.outbox.add_deliveries() = std::move(one);
   }
 }
@@ -278,10 +283,15 @@ void QueueWorker::OnTick() {
 
 void QueueWorker::KeepLocks() {
   using Held = HeldDeliveries::Held;
-  const auto queue = FindQueue(*line_.shared.broker.metadata(), line_.queue);
-  const QueueConfig config = queue == nullptr ? QueueConfig() : queue->config;
+  const QueueConfig config = Config();
   const int64_t lock_us = config.lock_ms * 1000;
   const int64_t work_us = config.allows_renewal ? max_work_us_ : std::min(max_work_us_, lock_us);
+  const Held* waiting = kept_back_ && last_chance_ ? held_.Find(*last_chance_) : nullptr;
+  if (waiting != nullptr &&
+      waiting->since < AfterNow(-std::min(work_us / 2, kLongestWaitAloneUs))) {
+    held_.Erase(*last_chance_);
+    Send({SettlementOf(*last_chance_, v1::Settlement::RETURN)}, Origin::kNode);
+  }
   const std::vector<RecordPlace> overdue = held_.OlderThan(&Held::since, AfterNow(-work_us));
   for (const RecordPlace& place : overdue) {
     Lose(place, {ErrorCode::kFailedPrecondition,
@@ -305,7 +315,7 @@ void QueueWorker::Leave(std::optional<v1::Settlement::Outcome> outcome) {
       unseen.push_back(SettlementOf(PlaceOf(one), v1::Settlement::RETURN));
     }
   };
-  if (suspect_) add_unseen(suspect_->deliveries);
+  if (kept_back_) add_unseen(kept_back_->deliveries);
   add_unseen(line_.outbox.deliveries());
   line_.outbox.clear_deliveries();
   Send(std::move(unseen), Origin::kNode);

@@ -41,6 +41,7 @@ class QueueWorker {
   enum class Origin : uint8_t { kClient, kNode };
 
   Status Subscribe(const v1::ReceiveRequest::Subscribe& subscribe);
+  QueueConfig Config() const;
   void Heartbeat();
   void OnAssignment(const QueueAssignment& assignment);
   void OnLoad(RecordFeed::Load load);
@@ -58,8 +59,10 @@ class QueueWorker {
   HeldDeliveries held_;
   /// No longer held. They keep their room until the client settles them: it may hang.
   std::set<RecordPlace> overdue_;
-  std::optional<RecordFeed::Load> suspect_;  // held, and sent once the client has nothing else
-  TimePoint alone_until_;                    // no record follows a suspect until then
+  /// A held record in its last delivery. It may kill its worker, or have failed beside one that
+  /// did, so the client has no other beside it.
+  std::optional<RecordPlace> last_chance_;
+  std::optional<RecordFeed::Load> kept_back_;  // that record, until the client has nothing else
   QueueHeartbeat heartbeat_;
   int32_t max_in_flight_ = 1;
   int64_t max_work_us_ = 0;
