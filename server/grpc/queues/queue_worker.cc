@@ -181,9 +181,9 @@ void QueueWorker::OnLoad(RecordFeed::Load load) {
   }
   if (is_leaving_) return Send(std::move(unwanted), Origin::kNode);
   const bool is_last = load.is_suspect && !load.deliveries.empty() &&
-                       load.deliveries.front().delivery_count() >= Config().delivery_limit;
+                       load.deliveries[0].delivery_count() >= Config().delivery_limit;
   if (!is_last) return Deliver(std::move(load));
-  last_chance_ = PlaceOf(load.deliveries.front());
+  last_chance_ = PlaceOf(load.deliveries[0]);
   kept_back_ = std::move(load);
 }
 
