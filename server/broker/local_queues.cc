@@ -181,9 +181,10 @@ void LocalQueues::CheckIsEmpty(const std::string& queue, Callback<Status> done) 
       return done(Error{ErrorCode::kUnavailable,
                         "the coordinator of queue '" + queue + "' does not answer; try again"});
     }
-    const auto owes_letters = [](const QueueBacklog& one) { return one.dying > 0; };
-    if (std::ranges::any_of(survey.backlogs, owes_letters)) return done(LettersAreOwed());
-    if (survey.members.empty()) return done({});
+    if (survey.members.empty()) {
+      const auto owes_letters = [](const QueueBacklog& one) { return one.dying > 0; };
+      return done(std::ranges::any_of(survey.backlogs, owes_letters) ? LettersAreOwed() : Status());
+    }
     done(Error{ErrorCode::kFailedPrecondition,
                "queue '" + queue +
                    "' has workers; stop them first. One that was killed is listed " +

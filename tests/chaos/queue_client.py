@@ -23,6 +23,7 @@ SETTINGS = {"errors.deadletterqueue.topic.name": LETTERS, "errors.deadletterqueu
             "share.deliver.at.enable": "true", "share.record.lock.duration.ms": "10000"}
 WORKER_SECONDS = (5, 40)  # how long a worker stays
 IN_FLIGHT = 20
+WEIGHTS = {AcknowledgeType.ACCEPT: 12, AcknowledgeType.RELEASE: 7, AcknowledgeType.REJECT: 1}
 
 
 class Workload:
@@ -59,7 +60,7 @@ class Workload:
         due_ms = int(headers.get("jangada-deliver-at") or 0)
         if (early_ms := due_ms - round(1000 * time.time())) > 0:
             self.run.record("early", *job, due_ms, early_ms)
-        [verdict] = chance.choices([AcknowledgeType.ACCEPT, AcknowledgeType.RELEASE, AcknowledgeType.REJECT], [12, 7, 1])
+        [verdict] = chance.choices(list(WEIGHTS), list(WEIGHTS.values()))
         if verdict == AcknowledgeType.ACCEPT:
             self.run.record("accepting", *job)
         return verdict

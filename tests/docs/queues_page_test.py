@@ -7,6 +7,8 @@ import subprocess
 import sys
 import unittest
 
+import jangada
+
 from tests.docs.shown_commands import ROOT
 from tests.fixture.local_cluster import BIN, Cluster
 
@@ -23,7 +25,8 @@ class QueuesPageTest(unittest.TestCase):
         return json.loads(self.cluster.run("queue", "describe", queue, "-o", "json"))
 
     def test_the_example_runs(self):
-        environment = os.environ | {"JANGADA_BOOTSTRAP": self.cluster.addresses(), "PATH": f"{BIN}:{os.environ['PATH']}"}
+        environment = os.environ | {"JANGADA_BOOTSTRAP": self.cluster.addresses(),
+                                    "PATH": f"{BIN}:{os.environ['PATH']}"}
         printed = ""
         for language, code in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGE):
             ran = subprocess.run(["bash", "-ec", code] if language == "sh" else [sys.executable, "-c", code],
@@ -36,10 +39,11 @@ class QueuesPageTest(unittest.TestCase):
 
     def test_every_setting_is_listed_with_its_default(self):
         listed = dict(re.findall(r"(?m)^\| `([\w.]+)` \| (?:`([^`]+)`|empty)", PAGE))
-        self.cluster.run("topic", "create", "plain")
-        self.cluster.run("queue", "create", "plain", "plain")
-        by_grpc = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed"}
-        self.assertEqual(self.described("plain")["settings"], listed | by_grpc)
+        with jangada.Client(self.cluster.addresses()) as client:
+            client.create_topic("plain")
+            client.create_queue("plain", "plain")
+            by_grpc = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed"}
+            self.assertEqual(client.describe_queue("plain").configs, listed | by_grpc)
 
 
 if __name__ == "__main__":

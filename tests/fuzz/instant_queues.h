@@ -32,6 +32,7 @@ class InstantQueues final : public server::QueueBroker {
     done({.epoch = 1, .interval_ms = 5'000, .partitions = Assignment()});
   }
   void Survey(std::string queue, Callback<server::QueueSurvey> done) override {
+    if (queue.empty()) return done({});
     done({.backlogs = {{.queue = queue, .topic = "t", .partition = 0, .start_offset = 0}},
           .members = {{"m", "client", "/h", 1, {"t"}, Assignment()}},
           .member_counts = {{queue, 1}}});

@@ -106,7 +106,8 @@ class QueueCommandsTest(CliTest):
         self.table("queue create", jobs, jobs, "--dead-letters", letters, "--set", f"{LIMIT}=1")
         self.table("topic delete", letters)
         self.blocked_worker(jobs, 1)[0].kill()
-        wait_until(lambda: self.described(jobs)["dying"] == 1, PATIENCE, "the record to be condemned")
+        wait_until(lambda: (self.described(jobs)["dying"], self.described(jobs)["workers"]) == (1, []),
+                   PATIENCE, "the record to be condemned")
         self.refused(5, "dead letters to write", "queue", "delete", jobs)
 
     def test_options_without_a_meaning_in_a_queue_are_refused(self):

@@ -27,7 +27,7 @@ from tests.server.grpc.raw_client import METHODS, RawClient
 # Half of the election timeout; the node calls a longer turn a trouble.
 LONG_TURN_SECONDS = 0.25
 # These would take away what the other requests need.
-DELETING = ("DeleteTopic", "DeleteRecords", "DeleteGroup", "DeleteQueue", "CompactTopic")
+DELETING = ("DeleteTopic", "EraseTopic", "DeleteRecords", "DeleteGroup", "DeleteQueue", "CompactTopic")
 
 
 def kafka_requests(has_rights: bool, topic_id: str = "") -> Iterator[tuple[str, bytes]]:

@@ -62,6 +62,7 @@ class Killer(threading.Thread):
             self.cluster.kill(leader)
             self.cluster.start(leader)
         self.has_finished = True
+        threading.Event().wait()  # the nodes that it has started would end with it
 
 
 def work(client, dates, total, killer):
@@ -82,7 +83,9 @@ def work(client, dates, total, killer):
                 unseen.discard(job.offset)
             elif time.monotonic() - last_job > PATIENCE + total / EXPECTED_RATE:
                 sys.exit(f"the queue stands, with {len(unseen)} jobs unseen: {client.describe_queue(JOBS)}")
-            elif not unseen and not killer.is_alive():
+            elif not killer.is_alive():
+                sys.exit("a node did not come back")
+            elif not unseen and killer.has_finished:
                 queue = client.describe_queue(JOBS)
                 if (queue.waiting, queue.delayed, queue.in_flight) == (0, 0, 1):
                     return list(late.values())
@@ -104,8 +107,8 @@ def main():
         killer = Killer(cluster, options.kills, max(dates.values()) / 1000 - time.time())
         killer.start()
         late = work(client, dates, total, killer)
-        if not killer.has_finished or min(late) < 0:
-            sys.exit(f"a node did not come back, or a job came early: by {-min(late):.0f} ms")
+        if min(late) < 0:
+            sys.exit(f"a job came {-min(late):.0f} ms early")
         wait_until(lambda: client.describe_queue(JOBS).in_flight == 0, PATIENCE, "the held job to be given back")
         if (queue := client.describe_queue(JOBS)).dead or queue.waiting != 1:
             sys.exit(f"only the held job should be left: {queue}")

@@ -28,7 +28,8 @@ class ShareGroupsTest(unittest.TestCase):
         entries = [ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET)
                    for key, value in settings.items()]
         admin = AdminClient(self.options(who))
-        for done in admin.incremental_alter_configs([ConfigResource("group", queue, incremental_configs=entries)]).values():
+        resource = ConfigResource("group", queue, incremental_configs=entries)
+        for done in admin.incremental_alter_configs([resource]).values():
             done.result(PATIENCE)
 
     def prepare(self, name, partitions=1, settings=()):

@@ -4,6 +4,7 @@ import contextlib
 import unittest
 
 from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.fixture.local_cluster import wait_until
 from tests.server.console.browser import Browser
 from tests.server.console.console_client import Client
 from tests.server.grpc.raw_client import RawClient
@@ -87,6 +88,11 @@ class ClosedConsoleTest(unittest.TestCase):
             page.press("Delete")
             page.expect("dialog .error", refusal)
         self.assertEqual(worker.half_close().end(), "OK")
+        page.press("Delete")
+        page.expect("dialog .error", "dead letters to write")
+        admin.call("Queue/AlterQueue", queue=name, unset=["errors.deadletterqueue.topic.name"])
+        wait_until(lambda: not admin.call("Queue/DescribeQueue", queue=name).partitions[0].dying, 30,
+                   "the letter to be given up")
         self.confirm("Delete", f"Deleted queue {name}.")
         page.expect("td", "There are no queues yet.")
 

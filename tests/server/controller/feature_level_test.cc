@@ -43,7 +43,8 @@ const std::map<std::string, int>& FirstFields() {
       {"AlterUser", 4},      {"AlterAcls", 2},
       {"Security", 4},       {"StartCompaction", 2},
       {"Quota", 4},          {"AlterQuotas", 1},
-      {"RestoreCluster", 1},
+      {"RestoreCluster", 1}, {"Queue", 5},
+      {"AlterQueue", 8},
   };
   return numbers;
 }

@@ -50,7 +50,14 @@ std::vector<record::Body> EveryKind() {
       record::AlterAcls{{acl}, {acl, {}}},
       record::AlterQuotas{{{{"alice", ""}, 5, 0}, {.entity = {.client_id = "app"}, .fetch = 7}}},
       record::StartCompaction{"orders", MakeUuid(10)},
-      record::RestoreCluster{MakeUuid(11)}};
+      record::RestoreCluster{MakeUuid(11)},
+      record::AlterQueue{{QueueChange::Kind::kUnbind,
+                          "q",
+                          "User:alice",
+                          {"orders"},
+                          {{"a", "b"}, {"c", std::nullopt}},
+                          12,
+                          -2}}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

@@ -37,7 +37,8 @@ TEST(Requests, EveryKindSurvivesItsBytesAndMutilatedOnesAreRefused) {
       request::AlterAcls{{}, {{.resource_name = "t"}}, {{.principal = "User:bob"}}},
       request::CreateTransactionsTopic{{}, MakeUuid(10), 16},
       request::AlterQuotas{{}, {{.entity = {.user = ""}, .produce = 5}}},
-      request::StartCompaction{{}, "t"}};
+      request::StartCompaction{{}, "t"},
+      request::AlterQueue{{}, {.name = "q", .topics = {"t"}, .configs = alter.changes}}};
   ASSERT_EQ(requests.size(), std::variant_size_v<request::Request>);
   for (size_t i = 0; i < requests.size(); ++i) {
     ASSERT_EQ(requests[i].index(), i);

@@ -17,6 +17,7 @@ DENIED = "PERMISSION_DENIED"
 # The rights that each RPC needs, all of them, and a request that changes nothing. Topics t and u do not exist.
 T, NAME, G = {"topic": "t"}, {"name": "t"}, {"group": "g"}
 X = {"transactional_id": "x"}
+Q = {"queue": "q"}
 NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Auth/WhoAmI": ("", {}),
     "Log/InitProducer": ("write:t", {}),
@@ -49,6 +50,16 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "ConsumerGroup/DeleteGroup": ("delete:@g", G),
     "ConsumerGroup/CommitOffsets": ("read:@g read:t", {**G, "offsets": [T]}),
     "ConsumerGroup/FetchOffsets": ("describe:@g describe:t", {**G, "partitions": [T]}),
+    "Queue/Receive": ("read:@q read:t", {"subscribe": {**Q, "topics": ["t"], "max_in_flight": -1}}),
+    "Queue/Acquire": ("read:@q read:t", {**Q, **T}),
+    "Queue/Acknowledge": ("read:@q read:t", {**Q, **T}),
+    "Queue/CreateQueue": ("read:@q read:t", {**Q, "topics": ["t"]}),
+    "Queue/AlterQueue": ("alter_configs:@q write:t", {**Q, "dead_letter_topic": "t"}),
+    "Queue/ListQueues": ("", {}),
+    "Queue/DescribeQueue": ("describe:@q", Q),
+    "Queue/ResetQueue": ("read:@q read:t", {**Q, "places": [T]}),
+    "Queue/RedriveQueue": ("read:@q read:t", {**Q, "places": [T]}),
+    "Queue/DeleteQueue": ("delete:@q", Q),
     "Transactions/Init": ("write:#x", {**X, "transaction_timeout_ms": -1}),
     "Transactions/CommitOffsets": ("write:#x read:@g read:t", {**X, **G, "offsets": [T]}),
     "Transactions/End": ("write:#x", X),

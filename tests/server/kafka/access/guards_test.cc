@@ -133,7 +133,10 @@ class KafkaGuards : public AccessFixture {
       const ShareTopic accepted{id_, {{0, {{0, 1, {1}}}}}};
       return ErrorsOf(ShareAcknowledgeRequest{"q", "m", 1, false, {accepted}}, version);
     });
-    Expect(ShareGroupDescribeRequest{{"q"}}, {Group(Op::kDescribe, "q"), Topic(Op::kDescribe)});
+    Expect(ShareGroupDescribeRequest{{"q"}}, {Group(Op::kDescribe, "q")});
+    security_.SetAcls({Group(Op::kDescribe, "q")});
+    const auto member = Ask(ShareGroupDescribeRequest{{"q"}}, 1).groups.at(0).members.at(0);
+    EXPECT_TRUE(member.subscribed_topic_names.empty());
     Expect(DescribeShareGroupOffsetsRequest{{{"q", {{{"t", {0}}}}}}},
            {Group(Op::kDescribe, "q"), Topic(Op::kDescribe)});
     Expect(About("t", AlterShareGroupOffsetsRequest{"q"}), worker);

@@ -117,7 +117,8 @@ class KafkaTransactions : public DispatchFixture {
 TEST_F(KafkaTransactions, TheirVersionIsToldFromTheirFeatureLevelOn) {
   const ApiVersionsRequest request{"test", "1"};
   const ApiVersionsResponse told = Ask(request, 3);
-  ASSERT_EQ(told.finalized_features.size(), 3U);
+  ASSERT_EQ(told.finalized_features.size(), 4U);
+  EXPECT_EQ(told.finalized_features[3].name, "share.version");
   EXPECT_EQ(told.finalized_features[2].name, "metadata.version");
   EXPECT_EQ(told.finalized_features[1].name, "group.version");
   EXPECT_EQ(told.finalized_features[0].name, "transaction.version");
