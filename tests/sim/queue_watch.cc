@@ -92,7 +92,7 @@ void QueueWatch::OnAcknowledged(const server::AcknowledgeRecords& request, Arriv
       Job& job = jobs_[request.seat.where.partition][offset];
       if (one.delay_ms && redrives_ == 0) {
         job.released = answered;
-        job.retry_ms = NodeClock::kEpochMs + arrival.at_us / 1000 + *one.delay_ms;
+        job.retry_ms = NodeClock::kEpochMs + arrival.at_us / 1000 + one.delay_ms.value_or(0);
       }
       if (one.verdict != server::Verdict::kAccept) continue;
       if (job.accepted) Fail("accepted-twice", request.seat.where, offset, "is accepted twice");

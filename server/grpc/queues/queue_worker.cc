@@ -167,7 +167,9 @@ void QueueWorker::GoOn() {
     last_chance_.reset();
     kept_back_.reset();
   }
-  if (kept_back_ && held_.size() == 1) Deliver(std::exchange(kept_back_, std::nullopt).value());
+  if (held_.size() == 1) {
+    if (auto alone = std::exchange(kept_back_, std::nullopt)) Deliver(*std::move(alone));
+  }
   if (last_chance_ || line_.outbox.deliveries_size() > 0) return;
   feed_.Take(max_in_flight_ - static_cast<int32_t>(held_.size() + overdue_.size()));
 }
@@ -286,11 +288,13 @@ void QueueWorker::KeepLocks() {
   const QueueConfig config = Config();
   const int64_t lock_us = config.lock_ms * 1000;
   const int64_t work_us = config.allows_renewal ? max_work_us_ : std::min(max_work_us_, lock_us);
-  const Held* waiting = kept_back_ && last_chance_ ? held_.Find(*last_chance_) : nullptr;
-  if (waiting != nullptr &&
-      waiting->since < AfterNow(-std::min(work_us / 2, kLongestWaitAloneUs))) {
-    held_.Erase(*last_chance_);
-    Send({SettlementOf(*last_chance_, v1::Settlement::RETURN)}, Origin::kNode);
+  if (kept_back_ && last_chance_) {
+    const RecordPlace place = *last_chance_;
+    const Held* held = held_.Find(place);
+    if (held != nullptr && held->since < AfterNow(-std::min(work_us / 2, kLongestWaitAloneUs))) {
+      held_.Erase(place);
+      Send({SettlementOf(place, v1::Settlement::RETURN)}, Origin::kNode);
+    }
   }
   const std::vector<RecordPlace> overdue = held_.OlderThan(&Held::since, AfterNow(-work_us));
   for (const RecordPlace& place : overdue) {

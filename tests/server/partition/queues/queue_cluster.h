@@ -76,9 +76,8 @@ class QueueCluster : public QueueSurroundings, public TestCluster {
     const auto answer = std::make_shared<std::optional<Result<T>>>();
     call(partition(AwaitOpen()).queues(),
          [answer](Result<T> got) { answer->emplace(std::move(got)); });
-    if (!RunUntil([&] { return answer->has_value(); }))
-      return Error{ErrorCode::kTimeout, "no answer"};
-    return **answer;
+    RunUntil([&] { return answer->has_value(); });
+    return answer->value_or(Error{ErrorCode::kTimeout, "no answer"});
   }
 
  private:

@@ -10,9 +10,12 @@ namespace {
 using enum server::Verdict;
 using Kind = server::QueueOrder::Kind;
 constexpr int64_t kSec = TestCluster::kSecond;
-const Settings kWithLetters = {{server::kDeadLetterTopicKey, "dead"},
-                               {"errors.deadletterqueue.copy.record.enable", "true"}};
-const Settings kWithDates = {{"share.deliver.at.enable", "true"}};
+
+Settings WithLetters() {
+  return {{server::kDeadLetterTopicKey, "dead"},
+          {"errors.deadletterqueue.copy.record.enable", "true"}};
+}
+Settings WithDates() { return {{"share.deliver.at.enable", "true"}}; }
 
 TEST(Queue, WorkersShareABatchAndEachGetsOnlyItsSlice) {
   QueueCluster queue;
@@ -87,7 +90,7 @@ TEST(Queue, OneWaitingWorkerIsWokenForARecordAndAnotherIfItDoesNotCome) {
 }
 
 TEST(Queue, AHeldAndManyDelayedRecordsHoldUpNoOtherAndNoneIsEarlyAfterARefill) {
-  QueueCluster queue(kWithDates, {.checkpoint_every_bytes = 20'000});
+  QueueCluster queue(WithDates(), {.checkpoint_every_bytes = 20'000});
   queue.AwaitOpen();
   const int64_t due_ms = queue.DateMs() + 600'000;
   const int absent = queue.Leader() % 3 + 1;
@@ -130,7 +133,7 @@ TEST(Queue, BackoffDoublesAndOutlastsARestart) {
 }
 
 TEST(Queue, ALeaderWhoseClockIsAMinuteAheadOrUncheckedDeliversNothingEarly) {
-  QueueCluster queue(kWithDates, {.cluster_clock = true});
+  QueueCluster queue(WithDates(), {.cluster_clock = true});
   const int leader = queue.AwaitOpen();
   queue.Add(2, {{0, queue.DateMs() + 30'000}, {1, queue.DateMs() - 1'000}});
   queue.executor(leader).SetWallShift(60'000);
@@ -156,7 +159,7 @@ TEST(Queue, ADelayThatBeginsWhileNoDateIsAgreedIsCountedFromWhenOneIs) {
 }
 
 TEST(Queue, ARecordThatKillsItsWorkerTakesNoOtherAlong) {
-  QueueCluster queue(kWithLetters);
+  QueueCluster queue(WithLetters());
   queue.Add(500);
   for (Offsets some = queue.Take("a", 500); !some.empty(); some = queue.Take("a", 500)) {
     if (std::ranges::count(some, 250) > 0) {
@@ -172,7 +175,7 @@ TEST(Queue, ARecordThatKillsItsWorkerTakesNoOtherAlong) {
 }
 
 TEST(Queue, ALetterWaitsForItsTargetAndANewLeaderDoesNotDoubleIt) {
-  QueueCluster queue(kWithLetters);
+  QueueCluster queue(WithLetters());
   queue.Add(3);
   queue.target_is_down = true;
   ASSERT_TRUE(queue.Settle("a", queue.Take("a", 3), kReject).ok());
@@ -191,7 +194,7 @@ TEST(Queue, ALetterWaitsForItsTargetAndANewLeaderDoesNotDoubleIt) {
 }
 
 TEST(Queue, ALetterIsWrittenThoughItsRecordIsTrimmedMeanwhile) {
-  QueueCluster queue(kWithLetters);
+  QueueCluster queue(WithLetters());
   queue.Add(2);
   queue.target_is_down = true;
   ASSERT_TRUE(queue.Settle("a", queue.Take("a", 2), kReject).ok());
@@ -245,7 +248,7 @@ TEST(Queue, ARecordThatIsTrimmedInFlightAndThenSettledIsNotLost) {
 }
 
 TEST(Queue, TheTrashEndsItsLocksAndTurningDatesOffFreesTheirRecords) {
-  QueueCluster queue(kWithDates);
+  QueueCluster queue(WithDates());
   queue.Add(2, {{1, INT64_MAX}});
   ASSERT_EQ(queue.Take("a", 2), Offsets{0});
   for (const bool in_trash : {true, false}) {
@@ -320,7 +323,7 @@ TEST(Queue, ALeaderWithOldMetadataDoesNotCloseIt) {
 
 TEST(Queue, AtItsLimitOfRunsItTakesNoNewRecordsAndForgetsNone) {
   constexpr int kRuns = server::queues::Acquirer::kMaxRuns;
-  QueueCluster queue(kWithDates);
+  QueueCluster queue(WithDates());
   const int64_t due_ms = queue.DateMs() + 100'000;
   std::map<int, int64_t> dates;
   for (int place = 0; place < 10'000; ++place) dates[place] = due_ms + place;
