@@ -71,9 +71,10 @@ void Raft::StepDown() { BecomeFollower(hard_state_.term, std::nullopt); }
 
 /// A process that was itself stopped or starved heard nobody meanwhile, and knows nothing of the
 /// others by that: their answers may be waiting right behind this call. What it may do meanwhile is
-/// bound by its followers' votes and answers, not by its clock.
+/// bound by its followers' votes and answers, not by its clock. The shell's clock shows a stop of
+/// any length as two heartbeats at most.
 void Raft::ForgiveSilence(Ticks passed) {
-  if (passed <= 2 * options_.heartbeat_ticks) return;
+  if (2 * passed <= 3 * options_.heartbeat_ticks) return;
   for (auto& [node, peer] : leading()->peers) peer.progress.Forgive(passed, now_);
 }
 

@@ -124,6 +124,18 @@ TEST(RaftRules, LeaderThatWasItselfStoppedGivesItsFollowersTimeToAnswer) {
   EXPECT_FALSE(solo.raft.IsLeader()) << "there were none";
 }
 
+TEST(RaftRules, LeaderThatWasStoppedBeforeItAskedItsFollowersDoesNotStepDown) {
+  Solo solo(SeedNode(3));
+  solo.Lead(3);
+  solo.raft.HeardFollower(NodeId(2), solo.now);
+  solo.raft.HeardFollower(NodeId(3), solo.now);
+  solo.Pass(30);
+  solo.now += 20;
+  solo.raft.Tick(solo.now);
+  solo.Pass(10);
+  EXPECT_TRUE(solo.raft.IsLeader());
+}
+
 // ---- signs of life in place of heartbeats (raft.h) ----
 
 TEST(RaftRules, SignOfTheLeaderIsAHeartbeatToItsFollower) {
