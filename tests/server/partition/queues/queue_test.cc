@@ -339,20 +339,34 @@ TEST(Queue, AtItsLimitOfRunsItTakesNoNewRecordsAndForgetsNone) {
   EXPECT_EQ(restored.queues().unfinished_runs(), size_t{kRuns});
 }
 
-TEST(Queue, ItsCheckpointDoesNotGrowWithWhatIsAcknowledgedAndIsRefusedWhenCut) {
-  QueueCluster queue;
-  const auto state_after = [&queue](int records) {
+TEST(Queue, ItsCheckpointItsRunsAndAStartDoNotGrowWithWhatIsAcknowledged) {
+  constexpr size_t kCheckpointEveryBytes = 10'000;
+  QueueCluster queue(WithDates(), {.checkpoint_every_bytes = kCheckpointEveryBytes});
+  queue.Add(1, {{0, INT64_MAX}});  // so that the queue's start stays where it is
+  for (const int records : {1'000, 9'000}) {
     for (int i = 0; i < records; ++i) {
       if (i % 100 == 0) queue.Add(100);
-      EXPECT_TRUE(queue.Settle("a", queue.Take("a", 1), kAccept).ok());
+      ASSERT_TRUE(queue.Settle("a", queue.Take("a", 1), kAccept).ok());
     }
-    return queue.partition(queue.Leader()).replica().machine().EncodeState();
-  };
-  const Bytes first = state_after(200);
-  const Bytes later = state_after(2'000);
-  EXPECT_LT(later.size(), first.size() + 200);
-  for (size_t size = 1; size < later.size(); ++size) {
-    EXPECT_FALSE(server::PartitionState(1).Restore(later.view().substr(0, size), 2'200, 0).ok());
+    queue.RestartAll();
+    server::Replica& replica = queue.partition(queue.AwaitOpen()).replica();
+    EXPECT_LT(replica.counters().applied_bytes, 2 * kCheckpointEveryBytes);
+    const Bytes state = replica.machine().EncodeState();
+    EXPECT_LT(state.size(), 2'000U);
+    server::PartitionState restored(1);
+    ASSERT_TRUE(restored.Restore(state.view(), queue.Backlog().end_offset, 0).ok());
+    EXPECT_EQ(restored.queues().unfinished_runs() + restored.queues().dead_runs(), 1U);
+  }
+}
+
+TEST(Queue, ACheckpointThatIsCutIsRefused) {
+  QueueCluster queue;
+  queue.Add(10);
+  queue.Take("a", 10);
+  ASSERT_TRUE(queue.Settle("a", {1, 3}, kReject).ok());
+  const Bytes state = queue.partition(queue.Leader()).replica().machine().EncodeState();
+  for (size_t size = 1; size < state.size(); ++size) {
+    EXPECT_FALSE(server::PartitionState(1).Restore(state.view().substr(0, size), 10, 0).ok());
   }
 }
 
