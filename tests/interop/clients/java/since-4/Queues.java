@@ -116,7 +116,9 @@ public class Queues implements Client.Feature {
     queue.fill(0, 1);
     try (var slow = queue.worker("explicit", "share.acquire.mode", "record_limit"); var other = queue.worker("explicit")) {
       ConsumerRecord<String, String> held = Queue.next(slow).get(0);
-      expect(List.of("0#2"), Queue.accept(other, 1));
+      // A fetch of the slow worker that was under way may take the second delivery.
+      String again = Queue.accept(other, 1).get(0);
+      Client.check(List.of("0#2", "0#3").contains(again), "after its lock ran out, the record came as " + again);
       slow.acknowledge(held, ACCEPT);
       Exception refusal = slow.commitSync().values().iterator().next().orElse(null);
       Client.check(refusal instanceof InvalidRecordStateException, "a late acknowledgement was answered with " + refusal);
