@@ -1,5 +1,5 @@
 jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc host_port.cc hosts_file.cc murmur2.cc printable.cc result.cc saved_text.cc
-  subject_spelling.cc utf8.cc uuid.cc version.cc)
+  subject_spelling.cc text_file.cc utf8.cc uuid.cc version.cc)
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 
 # Threads that run tasks. The core has none, hence not in jangada_base.
@@ -8,6 +8,11 @@ jangada_library(jangada_thread_executor SOURCES thread_executor.cc PUBLIC jangad
 # Certificates and keys.
 find_package(OpenSSL 3 REQUIRED GLOBAL)
 jangada_library(jangada_x509 SOURCES x509.cc PUBLIC jangada_base OpenSSL::Crypto)
+
+# Requests to an identity provider.
+find_package(CURL 7.87 REQUIRED GLOBAL)
+find_package(nlohmann_json REQUIRED GLOBAL)
+jangada_library(jangada_oauth SOURCES http_client.cc oauth.cc PUBLIC jangada_base PRIVATE CURL::libcurl nlohmann_json::nlohmann_json)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only

@@ -21,6 +21,7 @@
 #include "server/config/console_password.h"
 #include "server/config/flatten_yaml.h"
 #include "server/config/kafka_names.h"
+#include "server/config/oidc_config.h"
 #include "server/config/security_config.h"
 
 namespace jangada::server {
@@ -356,6 +357,7 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   CheckExternalListeners(loaded.config, loaded.problems);
   CheckSeedNodes(loaded.config, loaded.problems);
   CheckSecurity(loaded.config, draft.predates_security, loaded.problems);
+  CheckOidc(loaded.config, loaded.problems);
   CheckTimes(loaded.config, loaded.problems);
   CheckSizes(loaded.config, loaded.problems);
   CheckPaths(loaded.config, loaded.problems);

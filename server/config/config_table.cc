@@ -193,8 +193,10 @@ std::vector<Option> SecurityRows() {
        "A resource without any ACL is open to every client that is let in.",
        FIELD(security.allow_everyone_if_no_acl)},
       OneOf({"security.sasl_mechanisms", "list of mechanisms",
-             "The SASL mechanisms that Kafka clients may use.", FIELD(security.sasl_mechanisms)},
-            {"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"}),
+             "The SASL mechanisms that Kafka clients may use. With oidc.issuer OAUTHBEARER is "
+             "always among them.",
+             FIELD(security.sasl_mechanisms)},
+            {"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"}),
       {"security.principal_mapping_rules", "rules",
        "How a certificate's subject becomes a user's name, as in Kafka's "
        "ssl.principal.mapping.rules. DEFAULT: the whole subject.",
@@ -215,6 +217,60 @@ std::vector<Option> SecurityRows() {
        "Lets clients in that do not authenticate, as User:ANONYMOUS. A node that listens beyond "
        "loopback needs this or security.authentication.",
        FIELD(allow_anonymous)},
+  };
+}
+
+std::vector<Option> OidcRows() {
+  return {
+      {"oidc.issuer", "URL",
+       "An identity provider whose tokens name clients, exactly as the claim `iss` spells it. "
+       "Needs security.authentication.",
+       FIELD(oidc.issuer)},
+      {"oidc.audience", "list of names",
+       "A token's claim `aud` must hold one of these. Required with oidc.issuer.",
+       FIELD(oidc.audience)},
+      {"oidc.principal_claim", "claim", "The claim that names the client.",
+       FIELD(oidc.principal_claim)},
+      {"oidc.groups_claim", "claim",
+       "The claim that lists its groups; dots lead into objects. Empty: tokens have no groups.",
+       FIELD(oidc.groups_claim)},
+      {"oidc.prefix", "name and colon",
+       "Sets the provider's names apart from all others, as in User:oidc:alice and Group:oidc:ops. "
+       "With `none` a token can name a local user.",
+       FIELD(oidc.prefix)},
+      {"oidc.keys_url", "URL",
+       "Where the provider's keys are. By default its discovery document says so.",
+       FIELD(oidc.keys_url)},
+      {"oidc.keys_file", "path",
+       "The provider's keys as a JWK set, for a node that cannot reach it.", FIELD(oidc.keys_file)},
+      {"oidc.ca_file", "path",
+       "The authorities of the provider's certificate. By default the system's.",
+       FIELD(oidc.ca_file)},
+      {"oidc.bearer_token_file", "path",
+       "A token with which the node asks for the keys, as Kubernetes requires.",
+       FIELD(oidc.bearer_token_file)},
+      {"oidc.more_issuers", "list of {issuer, audience, prefix, ...}",
+       "Up to seven further providers, each with the nine options above. On a command line: "
+       "[{issuer: 'URL', audience: NAME, prefix: 'k8s:'}].",
+       FIELD(oidc.more_issuers)},
+      {"oidc.keys_refresh_ms", "ms",
+       "How often keys are fetched, and so how long a withdrawn key is still accepted.",
+       FIELD(oidc.keys_refresh_ms), 1'000, 24 * kHourMs},
+      {"oidc.scopes", "words",
+       "The scopes that the console and `jangada login` ask oidc.issuer for, separated by spaces.",
+       FIELD(oidc.scopes)},
+      {"oidc.cli_client_id", "name",
+       "The public client at oidc.issuer as which `jangada login` acts.",
+       FIELD(oidc.cli_client_id)},
+      {"oidc.console_client_id", "name",
+       "The client at oidc.issuer as which the console signs people in. Empty: it asks for a "
+       "user's password.",
+       FIELD(oidc.console_client_id)},
+      {"oidc.console_client_secret_file", "path",
+       "That client's secret, unless it is a public one.", FIELD(oidc.console_client_secret_file)},
+      {"oidc.console_url", "URL",
+       "Where browsers reach this node's console, if a proxy stands before it.",
+       FIELD(oidc.console_url)},
   };
 }
 
@@ -359,8 +415,8 @@ std::vector<Option> WatchRows() {
 const std::vector<Option>& OptionTable() {
   static const std::vector<Option> table = [] {
     std::vector<Option> rows;
-    for (auto* section : {NodeRows, ListenerRows, KafkaRows, TlsRows, SecurityRows, GroupsRows,
-                          RaftRows, StorageRows, WatchRows}) {
+    for (auto* section : {NodeRows, ListenerRows, KafkaRows, TlsRows, SecurityRows, OidcRows,
+                          GroupsRows, RaftRows, StorageRows, WatchRows}) {
       for (Option& row : section()) rows.push_back(std::move(row));
     }
     return rows;

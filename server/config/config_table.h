@@ -22,7 +22,8 @@ using FieldOf = T& (*)(Config&);
 using OptionField =
     std::variant<FieldOf<std::string>, FieldOf<int64_t>, FieldOf<bool>, FieldOf<Endpoint>,
                  FieldOf<std::optional<Endpoint>>, FieldOf<std::vector<SeedNode>>,
-                 FieldOf<std::vector<std::string>>, FieldOf<std::vector<Config::NamedListener>>>;
+                 FieldOf<std::vector<std::string>>, FieldOf<std::vector<Config::NamedListener>>,
+                 FieldOf<std::vector<Config::Issuer>>>;
 
 struct Option {
   const char* key;

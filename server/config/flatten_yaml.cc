@@ -79,7 +79,11 @@ void FlattenYaml(const YAML::Node& node, const std::string& key,
     }
     return;
   }
-  if (node.IsNull() && IsSection(key)) return;  // all its options are commented out
+  if (node.IsNull() && IsSection(key)) return;            // all its options are commented out
+  if (node.IsSequence() && key == "oidc.more_issuers") {  // its text is YAML
+    pairs.emplace_back(key, YAML::Dump(node));
+    return;
+  }
   std::string text;
   if (node.IsScalar()) text = node.Scalar();
   if (node.IsSequence()) {

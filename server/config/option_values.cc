@@ -8,6 +8,7 @@
 #include "base/host_port.h"
 #include "base/utf8.h"
 #include "server/config/config_table.h"
+#include "server/config/oidc_config.h"
 #include "server/config/security_config.h"
 #include "server/config/sizes.h"
 
@@ -245,6 +246,14 @@ Status Set(const Option& option, std::vector<Config::NamedListener>& field,
   return {};
 }
 
+Status Set(const Option&, std::vector<Config::Issuer>& field, const std::string& text) {
+  TRY_ASSIGN(field, ReadIssuers(text));
+  return {};
+}
+
+std::string Text(const Option&, const std::vector<Config::Issuer>& field) {
+  return IssuersToText(field);
+}
 std::string Text(const Option&, const std::vector<std::string>& field) {
   std::string text;
   for (const std::string& item : field) text += (text.empty() ? "" : ";") + item;

@@ -141,6 +141,7 @@ void CheckNames(const Config& config, Problems& problems) {
   }
   for (const std::string& user : security.super_users) {
     if (user.starts_with("User:") && user != "User:" && user.rfind("User:") == 0) continue;
+    if (user.starts_with("Group:") && !config.oidc.issuer.empty()) continue;  // see CheckOidc
     problems.push_back("security.super_users: '" + user +
                        "' is not one principal; write User:NAME, separate several by semicolons, "
                        "and put quotes around a name with commas.");

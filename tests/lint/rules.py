@@ -59,13 +59,15 @@ WALLS = {
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
-                 "server/security/crypto.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc"],
+                 "server/security/crypto.cc", "server/security/oidc/key_set.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc"],
     "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/process/service_manager.cc"],
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],
-    "nlohmann/": ["client/", "server/"],
+    "nlohmann/": ["base/oauth.cc", "client/", "server/"],
+    "curl/": ["base/http_client.cc"],
+    "cjose/": ["server/security/oidc/key_set.cc"],
     "zstd": [RECORD_BATCH], "lz4": [RECORD_BATCH], "snappy": [RECORD_BATCH], "zlib": [RECORD_BATCH, "client/producer/partitioner.cc"],
 }
 

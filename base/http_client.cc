@@ -1,0 +1,157 @@
+#include "base/http_client.h"
+
+#include <arpa/inet.h>
+#include <curl/curl.h>
+#include <strings.h>
+
+#include <array>
+#include <memory>
+
+#include "base/check.h"
+#include "base/cut_text.h"
+#include "base/invalid.h"
+#include "base/printable.h"
+
+namespace jangada::http {
+namespace {
+
+constexpr int kStopPollMs = 100;
+constexpr size_t kMaxQuotedBytes = 300;
+
+template <auto kFree>
+struct Free {
+  void operator()(auto* handle) const { kFree(handle); }
+};
+using Url = std::unique_ptr<CURLU, Free<curl_url_cleanup>>;
+using Easy = std::unique_ptr<CURL, Free<curl_easy_cleanup>>;
+using Multi = std::unique_ptr<CURLM, Free<curl_multi_cleanup>>;
+using Text = std::unique_ptr<char, Free<curl_free>>;
+
+void StartLibrary() {
+  static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
+  CHECK(started == CURLE_OK);
+}
+
+std::string Quoted(const std::string& url) { return Printable(CutText(url, kMaxQuotedBytes)); }
+
+/// Empty: the URL cannot be read, or lacks that part.
+std::string PartOf(const std::string& url, CURLUPart part) {
+  const Url parsed(curl_url());
+  char* value = nullptr;
+  if (curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK ||
+      curl_url_get(parsed.get(), part, &value, 0) != CURLUE_OK) {
+    return "";
+  }
+  return Text(value).get();
+}
+
+bool IsLoopbackUrl(const std::string& url) {
+  constexpr uint32_t kLoopbackNetwork = 127;
+  const std::string host = PartOf(url, CURLUPART_HOST);
+  in_addr v4{};
+  if (inet_pton(AF_INET, host.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == kLoopbackNetwork;
+  return host == "[::1]" || strcasecmp(host.c_str(), "localhost") == 0;
+}
+
+size_t Receive(char* bytes, size_t /*one*/, size_t count, void* into) {
+  std::string& body = *static_cast<std::string*>(into);
+  if (body.size() + count > kMaxReplyBytes) return 0;
+  body.append(bytes, count);
+  return count;
+}
+
+/// libcurl copies every string.
+void Configure(CURL* easy, const Request& request, const Settings& settings) {
+  curl_easy_setopt(easy, CURLOPT_URL, request.url.c_str());
+  curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(easy, CURLOPT_USERAGENT, "jangada");
+  curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, settings.timeout_ms);
+  // A lookup of a name that hangs is left to end by itself, so that the timeout holds.
+  curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
+  if (IsLoopbackUrl(request.url)) curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
+  if (!settings.ca_file.empty()) {
+    curl_easy_setopt(easy, CURLOPT_CAINFO, settings.ca_file.c_str());
+    curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
+  }
+  if (!request.user.empty()) {
+    curl_easy_setopt(easy, CURLOPT_USERNAME, request.user.c_str());
+    curl_easy_setopt(easy, CURLOPT_PASSWORD, request.password.c_str());
+  } else if (!settings.bearer_token.empty()) {
+    curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+    curl_easy_setopt(easy, CURLOPT_XOAUTH2_BEARER, settings.bearer_token.c_str());
+  }
+  if (request.form) curl_easy_setopt(easy, CURLOPT_COPYPOSTFIELDS, Encode(*request.form).c_str());
+}
+
+CURLcode Perform(CURL* easy, const std::atomic<bool>* stop) {
+  const Multi multi(curl_multi_init());
+  if (!multi || curl_multi_add_handle(multi.get(), easy) != CURLM_OK) return CURLE_FAILED_INIT;
+  CURLcode outcome = CURLE_ABORTED_BY_CALLBACK;
+  int count = 0;
+  while ((stop == nullptr || !*stop) && curl_multi_perform(multi.get(), &count) == CURLM_OK) {
+    if (const CURLMsg* ended = curl_multi_info_read(multi.get(), &count)) {
+      outcome = ended->data.result;
+      break;
+    }
+    curl_multi_poll(multi.get(), nullptr, 0, kStopPollMs, nullptr);
+  }
+  curl_multi_remove_handle(multi.get(), easy);
+  return outcome;
+}
+
+}  // namespace
+
+Status CheckUrl(const std::string& url) {
+  StartLibrary();
+  if (!PartOf(url, CURLUPART_USER).empty() || !PartOf(url, CURLUPART_PASSWORD).empty()) {
+    return Invalid("a URL must not hold a user or a password");
+  }
+  const std::string scheme =
+      url.find('\0') == std::string::npos ? PartOf(url, CURLUPART_SCHEME) : "";
+  if (scheme == "https" || (scheme == "http" && IsLoopbackUrl(url))) return {};
+  return Invalid("'" + Quoted(url) + "' is not an https:// URL; http:// is only for loopback");
+}
+
+Result<Reply> Send(const Request& request, const Settings& settings) {
+  TRY(CheckUrl(request.url));
+  Reply reply;
+  std::array<char, CURL_ERROR_SIZE> why{};
+  const Easy easy(curl_easy_init());
+  if (!easy) return Error{ErrorCode::kUnavailable, "libcurl cannot make a request"};
+  Configure(easy.get(), request, settings);
+  curl_easy_setopt(easy.get(), CURLOPT_ERRORBUFFER, why.data());
+  curl_easy_setopt(easy.get(), CURLOPT_WRITEFUNCTION, Receive);
+  curl_easy_setopt(easy.get(), CURLOPT_WRITEDATA, &reply.body);
+  const CURLcode outcome = Perform(easy.get(), settings.stop);
+  if (outcome == CURLE_WRITE_ERROR) {
+    return Error{ErrorCode::kUnavailable, Quoted(request.url) + " answers with more than 1 MiB"};
+  }
+  if (outcome != CURLE_OK) {
+    const char* cause = why.front() != '\0' ? why.data() : curl_easy_strerror(outcome);
+    return Error{ErrorCode::kUnavailable,
+                 Quoted(request.url) + " cannot be reached (" + Printable(cause) + ")"};
+  }
+  int64_t status = 0;
+  curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &status);
+  reply.status = static_cast<int>(status);
+  return reply;
+}
+
+std::string Escape(std::string_view text) {
+  if (text.empty()) return "";  // libcurl would look for a zero byte
+  const Text escaped(curl_easy_escape(nullptr, text.data(), static_cast<int>(text.size())));
+  CHECK(escaped != nullptr);
+  return escaped.get();
+}
+
+std::string Encode(const Form& form) {
+  std::string text;
+  for (const auto& [name, value] : form) {
+    if (!text.empty()) text += '&';
+    text += Escape(name) + "=" + Escape(value);
+  }
+  return text;
+}
+
+}  // namespace jangada::http
