@@ -197,7 +197,8 @@ security:
   # Unit: true or false; default: false
   allow_everyone_if_no_acl: false
 
-  # The SASL mechanisms that Kafka clients may use.
+  # The SASL mechanisms that Kafka clients may use. With oidc.issuer OAUTHBEARER is always among
+  # them.
   # Unit: list of mechanisms; default: SCRAM-SHA-256;SCRAM-SHA-512;PLAIN
   sasl_mechanisms: SCRAM-SHA-256;SCRAM-SHA-512;PLAIN
 
@@ -226,6 +227,75 @@ security:
 # needs this or security.authentication.
 # Unit: true or false; default: false
 allow_anonymous: false
+
+oidc:
+  # An identity provider whose tokens name clients, exactly as the claim `iss` spells it. Needs
+  # security.authentication.
+  # Unit: URL; default: none
+  issuer: ""
+
+  # A token's claim `aud` must hold one of these. Required with oidc.issuer.
+  # Unit: list of names; default: none
+  audience: []
+
+  # The claim that names the client.
+  # Unit: claim; default: sub
+  principal_claim: sub
+
+  # The claim that lists its groups; dots lead into objects. Empty: tokens have no groups.
+  # Unit: claim; default: groups
+  groups_claim: groups
+
+  # Sets the provider's names apart from all others, as in User:oidc:alice and Group:oidc:ops. With
+  # `none` a token can name a local user.
+  # Unit: name and colon; default: oidc:
+  prefix: "oidc:"
+
+  # Where the provider's keys are. By default its discovery document says so.
+  # Unit: URL; default: none
+  keys_url: ""
+
+  # The provider's keys as a JWK set, for a node that cannot reach it.
+  # Unit: path; default: none
+  keys_file: ""
+
+  # The authorities of the provider's certificate. By default the system's.
+  # Unit: path; default: none
+  ca_file: ""
+
+  # A token with which the node asks for the keys, as Kubernetes requires.
+  # Unit: path; default: none
+  bearer_token_file: ""
+
+  # Up to seven further providers, each with the nine options above. On a command line: [{issuer:
+  # 'URL', audience: NAME, prefix: 'k8s:'}].
+  # Unit: list of {issuer, audience, prefix, ...}; default: none
+  more_issuers: []
+
+  # How often keys are fetched, and so how long a withdrawn key is still accepted.
+  # Unit: ms; default: 300000
+  keys_refresh_ms: 300000
+
+  # The scopes that the console and `jangada login` ask oidc.issuer for, separated by spaces.
+  # Unit: words; default: openid
+  scopes: openid
+
+  # The public client at oidc.issuer as which `jangada login` acts.
+  # Unit: name; default: none
+  cli_client_id: ""
+
+  # The client at oidc.issuer as which the console signs people in. Empty: it asks for a user's
+  # password.
+  # Unit: name; default: none
+  console_client_id: ""
+
+  # That client's secret, unless it is a public one.
+  # Unit: path; default: none
+  console_client_secret_file: ""
+
+  # Where browsers reach this node's console, if a proxy stands before it.
+  # Unit: URL; default: none
+  console_url: ""
 
 groups:
   # Partitions of the topic that keeps consumer groups and their offsets; read once, when the first

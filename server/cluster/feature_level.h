@@ -35,7 +35,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 9: compaction
     {.peer_protocol = 1, .store_format = 5},  // 10: groups that the server assigns; quotas
     {.peer_protocol = 1, .store_format = 5},  // 11: restores and recoveries fence producers
-    {.peer_protocol = 1, .store_format = 5},  // 12: queues
+    {.peer_protocol = 1, .store_format = 5},  // 12: queues; identity providers
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -87,6 +87,8 @@ inline constexpr uint32_t kEchoFeatureLevel = 11;
 /// Queues: the controller's records of them, their commands and checkpoints in partitions, and the
 /// calls "queue.*".
 inline constexpr uint32_t kQueueFeatureLevel = 12;
+/// Nodes accept the tokens of identity providers. Nothing is stored for it.
+inline constexpr uint32_t kProvidersFeatureLevel = 12;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/config/issuer_config.h"
 
 namespace jangada::server {
 
@@ -88,21 +89,9 @@ struct Config {
     int64_t audit_max_bytes = 64 << 20;
   } security;
 
-  /// An identity provider whose tokens name clients.
-  struct Issuer {
-    std::string issuer;
-    std::vector<std::string> audience;
-    std::string principal_claim = "sub";
-    std::string groups_claim = "groups";
-    std::string prefix = "oidc:";  // or kNoPrefix
-    std::string keys_url;
-    std::string keys_file;
-    std::string ca_file;
-    std::string bearer_token_file;
-  };
   /// People log in at the first issuer, which this is; oidc_config.h lists all.
-  struct Oidc : Issuer {
-    std::vector<Issuer> more_issuers;
+  struct Oidc : IssuerConfig {
+    std::vector<IssuerConfig> more_issuers;
     int64_t keys_refresh_ms = 300'000;
     std::string scopes = "openid";
     std::string cli_client_id;

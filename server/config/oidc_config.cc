@@ -32,7 +32,7 @@ const Option& IssuerOption(std::string_view name) {
 }
 
 /// A further issuer is read by the rows of the first.
-Result<Config::Issuer> ReadIssuer(const YAML::Node& item) {
+Result<IssuerConfig> ReadIssuer(const YAML::Node& item) {
   if (!item.IsMap()) return Invalid(kIssuersShape);
   std::vector<std::pair<std::string, std::string>> pairs;
   std::vector<std::string> problems;
@@ -47,7 +47,7 @@ Result<Config::Issuer> ReadIssuer(const YAML::Node& item) {
     const Status set = SetFromText(IssuerOption(name), scratch, text);
     if (!set.ok()) return Invalid(name + ": " + set.error().message);
   }
-  return Config::Issuer(scratch.oidc);
+  return IssuerConfig(scratch.oidc);
 }
 
 /// It ends at its only colon, so no prefix begins with another; and a subject begins with none.
@@ -58,7 +58,7 @@ bool IsPrefix(std::string_view text) {
 }
 
 /// "NAME: what is wrong."; empty: nothing is.
-std::string MistakeOf(const Config::Issuer& one) {
+std::string MistakeOf(const IssuerConfig& one) {
   if (one.issuer.empty()) return "issuer: must be set.";
   if (one.audience.empty()) {
     return "audience: must be set, or a token for any other service would open this one.";
@@ -80,13 +80,13 @@ void CheckIssuers(const Config::Oidc& oidc, std::vector<std::string>& problems) 
   if (const std::string mistake = MistakeOf(oidc); !mistake.empty()) {
     problems.push_back("oidc." + mistake);
   }
-  std::vector<Config::Issuer> earlier = {Config::Issuer(oidc)};
-  for (const Config::Issuer& one : oidc.more_issuers) {
+  std::vector<IssuerConfig> earlier = {IssuerConfig(oidc)};
+  for (const IssuerConfig& one : oidc.more_issuers) {
     std::string mistake = MistakeOf(one);
-    if (std::ranges::count(earlier, one.prefix, &Config::Issuer::prefix) > 0) {
+    if (std::ranges::count(earlier, one.prefix, &IssuerConfig::prefix) > 0) {
       mistake = "prefix: another issuer has '" + one.prefix + "' too; give each its own.";
     }
-    if (std::ranges::count(earlier, one.issuer, &Config::Issuer::issuer) > 0) {
+    if (std::ranges::count(earlier, one.issuer, &IssuerConfig::issuer) > 0) {
       mistake = "issuer: is listed twice.";
     }
     if (!mistake.empty()) {
@@ -98,9 +98,9 @@ void CheckIssuers(const Config::Oidc& oidc, std::vector<std::string>& problems) 
 }
 
 void CheckSuperGroups(const Config& config, std::vector<std::string>& problems) {
-  const std::vector<Config::Issuer> issuers = IssuersOf(config);
+  const std::vector<IssuerConfig> issuers = IssuersOf(config);
   for (const std::string& name : config.security.super_users) {
-    const auto has_it = [&name](const Config::Issuer& one) {
+    const auto has_it = [&name](const IssuerConfig& one) {
       return name.starts_with("Group:" + one.prefix);
     };
     if (!name.starts_with("Group:") || std::ranges::any_of(issuers, has_it)) continue;
@@ -137,24 +137,24 @@ void CheckUnused(const Config& config, std::vector<std::string>& problems) {
 
 }  // namespace
 
-std::vector<Config::Issuer> IssuersOf(const Config& config) {
+std::vector<IssuerConfig> IssuersOf(const Config& config) {
   if (config.oidc.issuer.empty()) return {};
-  std::vector<Config::Issuer> all = config.oidc.more_issuers;
-  all.insert(all.begin(), Config::Issuer(config.oidc));
-  for (Config::Issuer& one : all) {
+  std::vector<IssuerConfig> all = config.oidc.more_issuers;
+  all.insert(all.begin(), IssuerConfig(config.oidc));
+  for (IssuerConfig& one : all) {
     if (one.prefix == kNoPrefix) one.prefix.clear();
   }
   return all;
 }
 
-Result<std::vector<Config::Issuer>> ReadIssuers(const std::string& text) {
-  std::vector<Config::Issuer> issuers;
+Result<std::vector<IssuerConfig>> ReadIssuers(const std::string& text) {
+  std::vector<IssuerConfig> issuers;
   try {
     const YAML::Node list = YAML::Load(text);
     if (!list.IsNull() && !list.IsSequence()) return Invalid(kIssuersShape);
     if (list.size() > kMaxMoreIssuers) return Invalid("must list at most 7 issuers.");
     for (const YAML::Node& item : list) {
-      TRY_ASSIGN(Config::Issuer issuer, ReadIssuer(item));
+      TRY_ASSIGN(IssuerConfig issuer, ReadIssuer(item));
       issuers.push_back(std::move(issuer));
     }
   } catch (const YAML::Exception&) {
@@ -163,14 +163,14 @@ Result<std::vector<Config::Issuer>> ReadIssuers(const std::string& text) {
   return issuers;
 }
 
-std::string IssuersToText(const std::vector<Config::Issuer>& issuers) {
+std::string IssuersToText(const std::vector<IssuerConfig>& issuers) {
   if (issuers.empty()) return "";
   const Config defaults;
   YAML::Emitter out;
   out << YAML::Flow << YAML::BeginSeq;
-  for (const Config::Issuer& issuer : issuers) {
+  for (const IssuerConfig& issuer : issuers) {
     Config scratch;
-    static_cast<Config::Issuer&>(scratch.oidc) = issuer;
+    static_cast<IssuerConfig&>(scratch.oidc) = issuer;
     out << YAML::BeginMap;
     for (const std::string_view name : kIssuerKeys) {
       const std::string value = ToText(IssuerOption(name), scratch);

@@ -14,13 +14,13 @@ namespace jangada::server {
 inline constexpr char kNoPrefix[] = "none";
 
 /// oidc.issuer, then oidc.more_issuers, with "" for kNoPrefix. Empty: the node trusts no provider.
-std::vector<Config::Issuer> IssuersOf(const Config& config);
+std::vector<IssuerConfig> IssuersOf(const Config& config);
 
 // For the loader.
 
 /// The value of oidc.more_issuers, which is YAML.
-Result<std::vector<Config::Issuer>> ReadIssuers(const std::string& text);
-std::string IssuersToText(const std::vector<Config::Issuer>& issuers);
+Result<std::vector<IssuerConfig>> ReadIssuers(const std::string& text);
+std::string IssuersToText(const std::vector<IssuerConfig>& issuers);
 
 /// Also adds OAUTHBEARER to the SASL mechanisms.
 void CheckOidc(Config& config, std::vector<std::string>& problems);

@@ -246,12 +246,12 @@ Status Set(const Option& option, std::vector<Config::NamedListener>& field,
   return {};
 }
 
-Status Set(const Option&, std::vector<Config::Issuer>& field, const std::string& text) {
+Status Set(const Option&, std::vector<IssuerConfig>& field, const std::string& text) {
   TRY_ASSIGN(field, ReadIssuers(text));
   return {};
 }
 
-std::string Text(const Option&, const std::vector<Config::Issuer>& field) {
+std::string Text(const Option&, const std::vector<IssuerConfig>& field) {
   return IssuersToText(field);
 }
 std::string Text(const Option&, const std::vector<std::string>& field) {

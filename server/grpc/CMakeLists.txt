@@ -9,7 +9,7 @@ jangada_library(jangada_grpc
   SOURCES grpc_server.cc
     call/arguments.cc call/call_meter.cc call/call_scope.cc call/convert.cc call/router.cc call/status_map.cc call/timer.cc
     call/repair_strings.cc call/unary_call.cc
-    access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc
+    access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc access/token_session.cc
     forwarding/forwarded_member.cc forwarding/forwarded_produce.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
     forwarding/queue_leaders.cc forwarding/remote_leader.cc forwarding/retry.cc
     intake/health.cc intake/intake.cc intake/reflection_proxy.cc

@@ -30,6 +30,7 @@
 #include "server/grpc/queues/queue_service.h"
 #include "server/grpc/services.h"
 #include "server/net/grpc_port.h"
+#include "server/security/security.h"
 
 namespace jangada::server {
 namespace {
@@ -95,6 +96,10 @@ void SetLimits(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              kMinClientPingMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
+  if (options.security != nullptr && options.security->trusts_providers()) {
+    builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE,
+                               static_cast<int>(security::kMaxBytesWithToken));
+  }
 }
 
 /// Gets every call of one server, and answers those of an unknown method with UNIMPLEMENTED.

@@ -78,6 +78,12 @@ struct GrpcServerOptions {
   const TlsContext* certificate = nullptr;
   /// Outlives the server; without it every call is allowed, and none is audited.
   security::Security* security = nullptr;
+  /// What DescribeLogin answers.
+  struct Login {
+    std::string issuer;
+    std::string client_id;
+    std::string scopes;
+  } login;
   /// They outlive the server; without them nobody is throttled, and there is no service Quotas.
   quotas::Throttle* throttle = nullptr;
   quotas::QuotaAdmin* quota_admin = nullptr;

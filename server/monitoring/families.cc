@@ -411,7 +411,8 @@ void AddKafka(const KafkaStats& api, Families& out) {
 }
 
 void AddSecurity(const security::SecurityStats& stats, Families& out) {
-  Counter(out, "jangada_logins_total", "Passwords that were accepted.").Add(Number(stats.logins));
+  Counter(out, "jangada_logins_total", "Passwords and providers' tokens that were accepted.")
+      .Add(Number(stats.logins));
   Counter(out, "jangada_failed_logins_total", "Credentials that were wrong or missing.")
       .Add(Number(stats.failed_logins));
   Counter(out, "jangada_throttled_logins_total", "Logins that were told to try again later.")
@@ -420,6 +421,19 @@ void AddSecurity(const security::SecurityStats& stats, Families& out) {
       .Add(Number(stats.denied_requests));
   Counter(out, "jangada_audit_dropped_lines_total", "Lines that were left out of the audit log.")
       .Add(Number(stats.dropped_audit_lines));
+  Family& keys =
+      Gauge(out, "jangada_oidc_keys", "Keys of an identity provider that the node knows.");
+  for (const auto& one : stats.issuers) keys.Add({{"issuer", one.issuer}}, Number(one.keys));
+  Family& current =
+      Gauge(out, "jangada_oidc_keys_current", "0 while the last fetch of the keys has failed.");
+  for (const auto& one : stats.issuers)
+    current.Add({{"issuer", one.issuer}}, one.is_current ? 1 : 0);
+  Family& fetches =
+      Counter(out, "jangada_oidc_key_fetches_total", "Fetches of an identity provider's keys.");
+  for (const auto& one : stats.issuers) {
+    fetches.Add({{"issuer", one.issuer}, {"outcome", "ok"}}, Number(one.good_fetches));
+    fetches.Add({{"issuer", one.issuer}, {"outcome", "failed"}}, Number(one.failed_fetches));
+  }
 }
 
 void AddTls(const TlsStats& tls, Families& out) {

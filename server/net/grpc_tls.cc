@@ -268,6 +268,13 @@ std::shared_ptr<grpc::ChannelCredentials> NodeCredentials(const GrpcTls* tls, bo
   return with_tls ? tls->impl_->dialer : tls->impl_->plaintext;
 }
 
+bool IsEncrypted(const grpc::ServerContextBase& call) {
+  const std::shared_ptr<const grpc::AuthContext> connection = call.auth_context();
+  if (connection == nullptr) return false;
+  const auto levels = connection->FindPropertyValues(GRPC_TRANSPORT_SECURITY_LEVEL_PROPERTY_NAME);
+  return !levels.empty() && levels.front() == "TSI_PRIVACY_AND_INTEGRITY";
+}
+
 std::optional<PeerCertificate> CertificateOf(const GrpcTls* tls,
                                              const grpc::ServerContextBase& call) {
   if (tls == nullptr) return std::nullopt;

@@ -69,6 +69,8 @@ bool DialsWithTls(const GrpcTls* tls, NodeId node);
 /// For a channel to either port of a node. A channel that reconnects uses the newest certificate.
 std::shared_ptr<grpc::ChannelCredentials> NodeCredentials(const GrpcTls* tls, bool with_tls);
 
+bool IsEncrypted(const grpc::ServerContextBase& call);
+
 /// nullopt: plaintext, no certificate, or a client's with `tls.client_certificates: none`. Cheap
 /// enough for each call.
 std::optional<PeerCertificate> CertificateOf(const GrpcTls* tls,

@@ -39,7 +39,6 @@
 #include "server/node/node_services.h"
 #include "server/node/node_tls.h"
 #include "server/peer/peer_transport.h"
-#include "server/security/worker_pool.h"
 #include "storage/data_folder.h"
 #include "storage/rocks/rocks_log_store.h"
 
@@ -179,7 +178,7 @@ struct Node::Impl {
 
 Node::Impl::~Impl() {
   // As if killed: threads first, so that nothing calls into what goes next.
-  if (security) security->workers().Stop();
+  if (security) security->Stop();
   if (tls) tls->WatchRefusals(nullptr);
   if (watch) watch->Stop();
   kafka_listener.reset();
@@ -363,6 +362,7 @@ Status Node::Impl::OpenGrpcServer() {
   grpc_options.workers = &workers;
   grpc_options.quota_admin = local_quotas.get();
   grpc_options.authentication = config.security.authentication;
+  grpc_options.login = {config.oidc.issuer, config.oidc.cli_client_id, config.oidc.scopes};
   grpc_options.allow_anonymous = config.allow_anonymous;
   if (grpc_tls) grpc_options.answer_to_others = "this is the gRPC port of a Jangada node, with TLS";
   grpc_options.answer_to_others +=
@@ -453,7 +453,7 @@ void Node::Impl::Stop() {
   services->replicas().StopReplicas([&stopped] { stopped.set_value(); });
   stopped.get_future().wait();
   grpc_ended.wait();
-  security->workers().Stop();
+  security->Stop();
   watch->Stop();
   transport->Shutdown();
   StopShards();

@@ -9,9 +9,17 @@ jangada_library(jangada_authentication
   PUBLIC jangada_security_state
   PRIVATE OpenSSL::Crypto re2)
 
+# Tokens of identity providers.
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose)
+jangada_library(jangada_oidc
+  SOURCES oidc/grant_cache.cc oidc/key_keeper.cc oidc/key_set.cc oidc/key_source.cc oidc/token_names.cc oidc/verifier.cc
+  PUBLIC jangada_security_state jangada_thread_executor
+  PRIVATE jangada_log jangada_oauth nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::CJOSE)
+
 # What the APIs use: see security.h.
-find_package(nlohmann_json REQUIRED)
 jangada_library(jangada_security
-  SOURCES audit_file.cc audit_log.cc login_throttle.cc security.cc worker_pool.cc
-  PUBLIC jangada_authentication
+  SOURCES audit_file.cc audit_log.cc login_throttle.cc oidc/providers.cc security.cc security_providers.cc
+    worker_pool.cc
+  PUBLIC jangada_authentication jangada_oidc
   PRIVATE jangada_log jangada_thread_executor nlohmann_json::nlohmann_json)

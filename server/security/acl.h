@@ -68,7 +68,7 @@ struct Acl {
   ResourceType resource_type = ResourceType::kTopic;
   PatternType pattern_type = PatternType::kLiteral;
   std::string resource_name;
-  std::string principal;   // "User:alice", or kEveryUser
+  std::string principal;   // "User:alice", "Group:oidc:ops", or kEveryUser
   std::string host = "*";  // an IP address, a range such as "10.0.0.0/8", or kWildcard
   Operation operation = Operation::kAll;
   Permission permission = Permission::kAllow;

@@ -84,22 +84,49 @@ AclSet::Entries AclSet::Named(Entries entries, std::string_view name) {
   return {near.begin(), std::ranges::upper_bound(near, name, {}, kResourceName)};
 }
 
+AclSet::Verdict AclSet::JudgeEntry(const Entry& entry, const Caller& caller, Operation operation) {
+  if (!Covers(entry.acl, operation)) return Verdict::kUnmatched;
+  const bool from_there = entry.range ? entry.range->Contains(caller.host)
+                                      : entry.host == kWildcard || entry.host == caller.host;
+  if (!from_there) return Verdict::kUnmatched;
+  return entry.acl.permission == Permission::kDeny ? Verdict::kDenied : Verdict::kAllowed;
+}
+
+AclSet::Verdict AclSet::JudgeAs(std::string_view principal, Entries pattern, const Caller& caller,
+                                Operation operation) {
+  Verdict verdict = Verdict::kUnmatched;
+  auto it = std::ranges::lower_bound(pattern, principal, {}, kPrincipal);
+  for (; it != pattern.end() && kPrincipal(*it) == principal; ++it) {
+    verdict = std::max(verdict, JudgeEntry(**it, caller, operation));
+  }
+  return verdict;
+}
+
+/// Walks the shorter of the two lists: a token may have thousands of groups, and a topic as many
+/// ACLs.
+AclSet::Verdict AclSet::JudgeGroups(Entries pattern, const Caller& caller, Operation operation) {
+  const std::vector<std::string>& groups = *caller.groups;
+  Verdict verdict = Verdict::kUnmatched;
+  if (groups.size() < pattern.size()) {
+    for (const std::string& group : groups) {
+      verdict = std::max(verdict, JudgeAs(group, pattern, caller, operation));
+    }
+    return verdict;
+  }
+  for (const EntryPtr& entry : pattern) {
+    if (!caller.IsIn(entry->acl.principal)) continue;
+    verdict = std::max(verdict, JudgeEntry(*entry, caller, operation));
+  }
+  return verdict;
+}
+
 AclSet::Verdict AclSet::Judge(Entries pattern, const Caller& caller, Operation operation) {
   if (pattern.empty()) return Verdict::kNoAcl;
-  Verdict verdict = Verdict::kUnmatched;
+  Verdict verdict = caller.groups ? JudgeGroups(pattern, caller, operation) : Verdict::kUnmatched;
   for (const std::string_view principal : {std::string_view(caller.principal),
                                            std::string_view(caller.former_principal), kEveryUser}) {
     if (principal.empty()) continue;
-    auto it = std::ranges::lower_bound(pattern, principal, {}, kPrincipal);
-    for (; it != pattern.end() && kPrincipal(*it) == principal; ++it) {
-      const Entry& entry = **it;
-      if (!Covers(entry.acl, operation)) continue;
-      const bool from_there = entry.range ? entry.range->Contains(caller.host)
-                                          : entry.host == kWildcard || entry.host == caller.host;
-      if (!from_there) continue;
-      if (entry.acl.permission == Permission::kDeny) return Verdict::kDenied;
-      verdict = Verdict::kAllowed;
-    }
+    verdict = std::max(verdict, JudgeAs(principal, pattern, caller, operation));
   }
   return verdict;
 }
@@ -137,7 +164,8 @@ bool AclSet::AllowsAny(const Caller& caller, Operation operation, ResourceType t
   for (const Kind kind : {kPrefixes, kLiterals}) {
     for (const EntryPtr& entry : lists_.at(ListOf(type, kind))) {
       const std::string& whose = entry->acl.principal;
-      if (whose != caller.principal && whose != caller.former_principal && whose != kEveryUser) {
+      if (whose != caller.principal && whose != caller.former_principal && whose != kEveryUser &&
+          !caller.IsIn(whose)) {
         continue;
       }
       // A denied name does not cover the prefix that is spelled the same.

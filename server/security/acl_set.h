@@ -56,6 +56,10 @@ class AclSet {
   static size_t ListOf(const Acl& acl);
 
   static Entries Named(Entries entries, std::string_view name);
+  static Verdict JudgeEntry(const Entry& entry, const Caller& caller, Operation operation);
+  static Verdict JudgeAs(std::string_view principal, Entries pattern, const Caller& caller,
+                         Operation operation);
+  static Verdict JudgeGroups(Entries pattern, const Caller& caller, Operation operation);
   static Verdict Judge(Entries pattern, const Caller& caller, Operation operation);
   Verdict DecideByWildcardAndPrefixes(const Caller& caller, Operation operation,
                                       Resource resource) const;

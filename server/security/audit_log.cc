@@ -30,6 +30,22 @@ void AddField(std::string& line, std::string_view key, std::string_view value) {
                       text.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
+/// As many as fit into a field's size, and then the number of the others.
+void AddGroups(std::string& line, const Groups& groups) {
+  if (!groups || groups->empty()) return;
+  std::vector<std::string> shown;
+  size_t bytes = 0;
+  for (const std::string& group : *groups) {
+    bytes += group.size() + 3;
+    if (bytes > kMaxFieldBytes) break;
+    shown.push_back(group);
+  }
+  line += ",\"groups\":" +
+          nlohmann::json(shown).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  if (shown.size() < groups->size())
+    line += fmt::format(",\"more_groups\":{}", groups->size() - shown.size());
+}
+
 bool MayHaveChanged(const Status& outcome) {
   return outcome.ok() || outcome.error().code == ErrorCode::kTimeout ||
          outcome.error().code == ErrorCode::kShuttingDown;
@@ -112,6 +128,7 @@ void AuditLog::Record(const Caller& caller, const AuditEvent& event, const Statu
   if (in_a_row > kMaxRoutineLines) return;
   std::string line = BeginLine();
   AddField(line, "principal", caller.principal);
+  AddGroups(line, caller.groups);
   AddField(line, "host", caller.host);
   AddField(line, "api", caller.api);
   AddField(line, "action", event.action);

@@ -1,5 +1,7 @@
 #include "server/security/sasl.h"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -86,6 +88,21 @@ Status VerifyPassword(const SecurityState& state, std::string_view user, std::st
     if (MatchesPassword(real == nullptr ? decoy : *real, password) && real != nullptr) return {};
   }
   return WrongPassword();
+}
+
+Result<BearerMessage> ReadBearerMessage(std::string_view message) {
+  constexpr std::string_view kAuth = "auth=bearer ";
+  const Error malformed = Malformed("message of SASL OAUTHBEARER");
+  const std::vector<std::string_view> parts = Split(message, '\x01');
+  const std::vector<std::string_view> header = Split(parts[0], ',');
+  if (header.size() != 3 || (header[0] != "n" && header[0] != "y")) return malformed;
+  const std::optional<std::string> name = header[1].empty() ? "" : ReadName(header[1], "a=");
+  const auto auth = std::ranges::find_if(parts, [&](std::string_view part) {
+    return part.size() > kAuth.size() && strncasecmp(part.data(), kAuth.data(), kAuth.size()) == 0;
+  });
+  if (!name || auth == parts.end()) return malformed;
+  const size_t begin = std::min(auth->find_first_not_of(' ', kAuth.size()), auth->size());
+  return BearerMessage{std::string(auth->substr(begin)), *name};
 }
 
 SaslExchange SaslExchange::Plain(std::optional<ScramMechanism> offered) {

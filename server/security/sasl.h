@@ -1,6 +1,7 @@
 // SaslExchange: the server's side of one login by PLAIN (RFC 4616) or SCRAM (RFC 5802, 7677), as a
 // pure state machine. An unknown user gets the answers of a known one whose password is wrong. No
-// error quotes the client's bytes, which may hold a password. One thread at a time.
+// error quotes the client's bytes, which may hold a password. One thread at a time. OAUTHBEARER
+// (RFC 7628) has one message and no state, so a function reads it.
 #pragma once
 
 #include <optional>
@@ -16,6 +17,14 @@ namespace jangada::server::security {
 /// has a credential for `offered`, only that counts: the other is one that nobody keeps current.
 Status VerifyPassword(const SecurityState& state, std::string_view user, std::string_view password,
                       const std::optional<ScramMechanism>& offered = {});
+
+struct BearerMessage {
+  std::string token;
+  std::string authorization_id;  // may be empty
+};
+
+/// Extensions are ignored. kPermissionDenied.
+Result<BearerMessage> ReadBearerMessage(std::string_view message);
 
 class SaslExchange {
  public:

@@ -1,39 +1,26 @@
 #include "server/security/security.h"
 
 #include <algorithm>
-#include <atomic>
 #include <optional>
 #include <utility>
 
 #include "base/base64.h"
 #include "base/cut_text.h"
-#include "base/subject_spelling.h"
-#include "base/thread_executor.h"
+#include "base/invalid.h"
 #include "base/utf8.h"
 #include "server/security/address_range.h"
-#include "server/security/audit_log.h"
 #include "server/security/crypto.h"
-#include "server/security/login_throttle.h"
+#include "server/security/oidc/key_source.h"
 #include "server/security/principal_mapper.h"
 #include "server/security/sasl.h"
+#include "server/security/security_impl.h"
 #include "server/security/token.h"
 #include "server/security/worker_pool.h"
 
 namespace jangada::server::security {
 namespace {
 
-/// A few seconds of handshakes or hashing for one thread.
-constexpr size_t kMaxQueuedTasks = 2'048;
 constexpr size_t kNonceBytes = 24;
-constexpr std::string_view kUserType = "User:";
-
-using StatePtr = std::shared_ptr<const SecurityState>;
-
-Error NotLoaded() {
-  return {ErrorCode::kUnavailable,
-          "this node has not loaded the cluster's users and ACLs yet; retry, or use a super "
-          "user's certificate if the cluster has lost its majority"};
-}
 
 /// Those that Kafka reports for a resource of the type.
 std::vector<Operation> OperationsOn(ResourceType type) {
@@ -54,145 +41,19 @@ bool IsAddress(const std::string& host) {
   return AddressRange::Parse(CanonicalHost(host) + "/0").has_value();
 }
 
-/// Whether an answer tells the client if its password is right.
-bool IsVerdict(const Result<Token>&) { return true; }
-bool IsVerdict(const Result<SaslStep>& step) { return !step.ok() || !step->principal.empty(); }
-
 }  // namespace
-
-struct Security::Impl {
-  Impl(SecurityOptions options_in, PrincipalMapper mapper_in)
-      : options(std::move(options_in)),
-        mapper(std::move(mapper_in)),
-        workers(options.worker_threads, kMaxQueuedTasks) {}
-  ~Impl() {
-    workers.Stop();
-    writer.Stop();
-  }
-
-  bool IsSuperUser(std::string_view principal) const {
-    return std::ranges::find(options.super_users, principal) != options.super_users.end();
-  }
-  bool IsExempt(const Caller& caller) const {
-    return !options.enforce_acls || caller.super_user || IsSuperUser(caller.principal) ||
-           IsSuperUser(caller.former_principal);
-  }
-  /// Empty: no rule gives it one.
-  std::string PrincipalOf(std::string_view subject) const {
-    const std::string name = mapper.Map(subject).value_or("");
-    return name.empty() ? name : UserPrincipal(name);
-  }
-  /// nullopt also if a user or a mapping rule may have that very name.
-  std::optional<std::string> SubjectMistake(std::string_view principal) const {
-    if (!principal.starts_with(kUserType) || mapper.WritesSubjects()) return std::nullopt;
-    principal.remove_prefix(kUserType.size());
-    const StatePtr now = state.load();
-    return OrEmpty(now).FindUser(principal) == nullptr ? MisspelledSubject(principal)
-                                                       : std::nullopt;
-  }
-  bool IsAllowed(AclSet::Verdict verdict) const {
-    return verdict == AclSet::Verdict::kAllowed ||
-           (verdict == AclSet::Verdict::kNoAcl && options.allow_everyone_if_no_acl);
-  }
-
-  Error Failed(const Caller& from, std::string_view user, Error error) {
-    ++(error.code == ErrorCode::kThrottled ? throttled_logins : failed_logins);
-    if (audit) audit->Record(from, {"Login", "user", user}, error);
-    return error;
-  }
-  Error Throttled(const Caller& from, std::string_view user) {
-    return Failed(
-        from, user,
-        {ErrorCode::kThrottled,
-         "too many logins from this address have failed; wait a few seconds and try again"});
-  }
-  Error Busy(const Caller& from, std::string_view user) {
-    return Failed(from, user,
-                  {ErrorCode::kThrottled, "this node cannot take more logins now; retry"});
-  }
-
-  template <class T>
-  struct Attempt {
-    Caller from;
-    std::string user;
-    Callback<Result<T>> done;
-  };
-
-  /// Runs `check(state)` on a worker, under the throttle.
-  template <class T, class Check>
-  void Try(Attempt<T> attempt_in, Check check) {
-    const auto attempt = std::make_shared<Attempt<T>>(std::move(attempt_in));
-    if (!state.load()) return attempt->done(NotLoaded());
-    const bool queued =
-        workers.TrySubmit(attempt->from.host, [this, attempt, check = std::move(check)] {
-          const int64_t began_us = writer.NowUs();
-          if (!throttle.Admits(attempt->from.host, attempt->user, began_us)) {
-            return AnswerThrottled(attempt);
-          }
-          Result<T> result = check(*state.load());
-          if (!IsVerdict(result)) return attempt->done(std::move(result));
-          Deliver(attempt, std::move(result), began_us);
-        });
-    if (!queued) attempt->done(Busy(attempt->from, attempt->user));
-  }
-
-  /// The delay counts from `began_us`, so it also hides how long the hashing took.
-  template <class T>
-  void Deliver(const std::shared_ptr<Attempt<T>>& attempt, Result<T> verdict, int64_t began_us) {
-    const Caller& from = attempt->from;
-    const std::optional<int64_t> due_us =
-        throttle.Settle(from.host, attempt->user, verdict.ok(), began_us);
-    if (!due_us) return AnswerThrottled(attempt);
-    if (verdict.ok()) {
-      ++logins;
-    } else {
-      Failed(from, attempt->user, verdict.error());
-    }
-    // Only Kafka's clients repeat a wrong password. The others would give up before the answer.
-    const int64_t longest_us =
-        from.api == "kafka" ? LoginThrottle::kMaxDelayUs : LoginThrottle::kMaxDebtUs;
-    AnswerAfter(std::min(*due_us - writer.NowUs(), longest_us), attempt, std::move(verdict));
-  }
-
-  /// Late, so that a client that retries at once leaves the next verdicts to others.
-  template <class T>
-  void AnswerThrottled(const std::shared_ptr<Attempt<T>>& attempt) {
-    AnswerAfter(LoginThrottle::kMaxDebtUs, attempt,
-                Result<T>(Throttled(attempt->from, attempt->user)));
-  }
-
-  /// At once if too many answers wait; it is the throttle that bounds guessing, and not the delay.
-  template <class T>
-  void AnswerAfter(int64_t delay_us, const std::shared_ptr<Attempt<T>>& attempt, Result<T> answer) {
-    if (delay_us <= 0 ||
-        !workers.TrySubmit(
-            attempt->from.host, [attempt, answer] { attempt->done(answer); }, delay_us)) {
-      attempt->done(std::move(answer));
-    }
-  }
-
-  // Constant once the APIs serve.
-  const SecurityOptions options;
-  const PrincipalMapper mapper;
-  SecurityAdmin* admin = nullptr;
-
-  std::atomic<StatePtr> state;  // nullptr: not loaded
-  std::atomic<uint64_t> logins = 0;
-  std::atomic<uint64_t> failed_logins = 0;
-  std::atomic<uint64_t> throttled_logins = 0;
-  std::atomic<uint64_t> denied_requests = 0;
-  LoginThrottle throttle;
-  TokenCache tokens;
-  ThreadExecutor writer{"audit-writer"};  // also the clock, which any thread may read
-  std::optional<AuditLog> audit;
-  WorkerPool workers;
-};
 
 Result<std::unique_ptr<Security>> Security::Open(SecurityOptions options) {
   Result<PrincipalMapper> mapper = PrincipalMapper::Parse(options.principal_mapping);
   if (!mapper.ok()) {
     return Error{ErrorCode::kInvalidArgument,
                  "security.principal_mapping_rules: " + mapper.error().message};
+  }
+  for (const IssuerConfig& issuer : options.issuers) {
+    const Status usable = oidc::CheckFiles(issuer);
+    const bool is_first = &issuer == options.issuers.data();
+    if (!usable.ok())
+      return Invalid((is_first ? "oidc." : "oidc.more_issuers: ") + usable.error().message);
   }
   auto impl = std::make_unique<Impl>(std::move(options), *std::move(mapper));
   if (const SecurityOptions& set = impl->options; !set.audit_file.empty()) {
@@ -203,11 +64,17 @@ Result<std::unique_ptr<Security>> Security::Open(SecurityOptions options) {
                        "; set security.audit_file to a file in a folder that the node may write"};
     }
   }
+  if (const SecurityOptions& set = impl->options; !set.issuers.empty()) {
+    impl->providers.emplace(set.issuers, set.keys_folder, set.keys_refresh_ms, impl->workers,
+                            impl->writer);
+  }
   return std::unique_ptr<Security>(new Security(std::move(impl)));
 }
 
 Security::Security(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-Security::~Security() { impl_->workers.Stop(); }  // their tasks may still call this
+Security::~Security() { Stop(); }  // the workers' tasks may still call this
+
+void Security::Stop() { impl_->Stop(); }
 
 // ---- who it is ----
 
@@ -343,8 +210,10 @@ Status Security::Authorize(const Caller& caller, Operation operation, Resource r
 Status Security::CheckLoaded() const { return impl_->state.load() ? Status() : NotLoaded(); }
 
 std::string Security::WhyUnmatched(const Acl& acl) const {
-  if (!acl.principal.starts_with(kUserType)) {
-    return "no client has the principal '" + acl.principal + "'; write User:NAME";
+  if (!acl.principal.starts_with(kUserType) && !impl_->token_names.CanHaveGroup(acl.principal)) {
+    const std::vector<IssuerConfig>& issuers = impl_->options.issuers;
+    return "no client has the principal '" + acl.principal + "'; write User:NAME" +
+           (issuers.empty() ? "" : " or Group:" + issuers.front().prefix + "NAME");
   }
   if (const auto mistake = impl_->SubjectMistake(acl.principal)) return *mistake;
   if (AddressRange::Parse(acl.host)) {
@@ -369,6 +238,13 @@ Status Security::CheckNewAcl(const Acl& acl) const {
   return Error{ErrorCode::kInvalidArgument, std::move(why)};
 }
 
+Status Security::CheckNewUser(std::string_view name) const {
+  if (!impl_->token_names.IsReserved(name)) return {};
+  return Invalid(
+      "names with this prefix belong to an identity provider's tokens, which need no user; "
+      "give such a name an ACL, or choose another");
+}
+
 // ---- the rest ----
 
 void Security::Audit(const Caller& caller, const AuditEvent& event, const Status& outcome) {
@@ -388,12 +264,18 @@ void Security::Load(StatePtr state) {
   impl_->state.store(state ? std::move(state) : std::make_shared<const SecurityState>());
 }
 
+void Security::SetProvidersAllowed(const Status& allowed) {
+  impl_->providers_refusal.store(allowed.ok() ? nullptr
+                                              : std::make_shared<const Error>(allowed.error()));
+}
+
 SecurityStats Security::stats() const {
   return {.logins = impl_->logins,
           .failed_logins = impl_->failed_logins,
           .throttled_logins = impl_->throttled_logins,
           .denied_requests = impl_->denied_requests,
-          .dropped_audit_lines = impl_->audit ? impl_->audit->dropped() : 0};
+          .dropped_audit_lines = impl_->audit ? impl_->audit->dropped() : 0,
+          .issuers = impl_->providers ? impl_->providers->stats() : std::vector<IssuerStats>()};
 }
 
 }  // namespace jangada::server::security

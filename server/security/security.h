@@ -17,8 +17,10 @@
 
 #include "base/callback.h"
 #include "base/result.h"
+#include "server/config/issuer_config.h"
 #include "server/security/acl.h"
 #include "server/security/caller.h"
+#include "server/security/oidc/grant.h"
 #include "server/security/security_stats.h"
 #include "server/security/user.h"
 
@@ -34,6 +36,11 @@ inline constexpr std::array<std::string_view, 3> kSaslMechanisms = {"PLAIN", "SC
 /// Longer SASL messages are refused.
 inline constexpr size_t kMaxSaslMessageBytes = 4'096;
 
+/// The mechanism of providers' tokens. Its one message goes to StepBearer.
+inline constexpr std::string_view kBearerMechanism = "OAUTHBEARER";
+/// Of that message or of a call's metadata: the longest token, and what goes with it.
+inline constexpr size_t kMaxBytesWithToken = 80 << 10;
+
 struct SecurityOptions {
   int32_t node_id = 0;
   bool enforce_acls = false;
@@ -46,11 +53,15 @@ struct SecurityOptions {
   size_t worker_threads = 1;  // see WorkerPool
   /// Set if the listeners offer only one of the two. See VerifyPassword.
   std::optional<ScramMechanism> offered_scram = {};
+  std::vector<IssuerConfig> issuers = {};  // with "" for no prefix
+  std::string keys_folder = {};            // empty: their keys are not kept on disk
+  int64_t keys_refresh_ms = 300'000;
 };
 
 struct SaslStep {
-  std::string reply;      // for the client; may be empty
-  std::string principal;  // empty: the exchange goes on
+  std::string reply;          // for the client; may be empty
+  std::string principal;      // empty: the exchange goes on
+  oidc::GrantPtr grant = {};  // of a provider's token
 };
 
 struct Token {
@@ -70,7 +81,8 @@ struct AuditEvent {
 
 class Security {
  public:
-  /// Fails for mapping rules that cannot be read and for an audit file that cannot be written.
+  /// Fails for mapping rules or an issuer's files that cannot be read, and for an audit file that
+  /// cannot be written.
   static Result<std::unique_ptr<Security>> Open(SecurityOptions options);
   ~Security();
 
@@ -97,6 +109,24 @@ class Security {
   /// Counts and audits what an API refuses by itself: no credentials, a bad certificate.
   void NoteFailedLogin(const Caller& from, std::string_view reason);
 
+  // ---- who it is, by an identity provider's token ----
+  // A signature cannot be guessed, so these failures are neither delayed nor held against an
+  // address. kFailedPrecondition: the cluster's upgrade is not finalized.
+
+  bool trusts_providers() const;
+  /// Whether the token is for the methods below, and not for PrincipalOfToken.
+  bool IsProviderToken(std::string_view token) const;
+  /// Takes microseconds. Null: only VerifyToken can tell.
+  oidc::GrantPtr KnownGrant(std::string_view token);
+  /// May wait some seconds for the provider's keys.
+  void VerifyToken(const Caller& from, std::string token, Callback<Result<oidc::GrantPtr>> done);
+  /// VerifyToken for the message of SASL OAUTHBEARER.
+  void StepBearer(const Caller& from, std::string_view message, Callback<Result<SaslStep>> done);
+  /// For a session or a stream, which ends with its token. Leaves no trace.
+  Status CheckGrant(const oidc::Grant& grant) const;
+  /// At least 1.
+  int64_t MillisLeft(const oidc::Grant& grant) const;
+
   // ---- what it may do; everything, unless ACLs are enforced ----
 
   bool enforces_acls() const;
@@ -116,6 +146,8 @@ class Security {
   std::string WhyUnmatched(const Acl& acl) const;
   /// As CheckAcl, and refuses what would silently not do what it says.
   Status CheckNewAcl(const Acl& acl) const;
+  /// Refuses a name that is reserved for a provider's tokens.
+  Status CheckNewUser(std::string_view name) const;
 
   // ---- what it did ----
 
@@ -131,6 +163,10 @@ class Security {
   void SetAdmin(SecurityAdmin& admin);
   /// The cluster's present users and ACLs; nullptr: it has none.
   void Load(std::shared_ptr<const SecurityState> state);
+  /// Until an error is replaced by success, it is the answer to every provider's token.
+  void SetProvidersAllowed(const Status& allowed);
+  /// Answers what waits for a provider, and stops the workers. Idempotent.
+  void Stop();
   SecurityStats stats() const;
 
  private:

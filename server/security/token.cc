@@ -32,6 +32,8 @@ Error NotValid() {
 
 }  // namespace
 
+bool IsLocalToken(std::string_view token) { return token.starts_with(kPrefix); }
+
 std::string IssueToken(const SecurityState& state, const User& user, int64_t expires_at_ms) {
   std::string claims;
   AppendBig(&claims, expires_at_ms);

@@ -16,6 +16,9 @@
 
 namespace jangada::server::security {
 
+/// Whether it looks like one of these, and so like none of an identity provider.
+bool IsLocalToken(std::string_view token);
+
 /// REQUIRES: `user` is of `state`.
 std::string IssueToken(const SecurityState& state, const User& user, int64_t expires_at_ms);
 

@@ -28,6 +28,21 @@ void ServeWhoAmI(UnaryCall* call, const v1::WhoAmIRequest*, v1::WhoAmIResponse* 
   response->set_authenticated_by(std::string(admission.authenticated_by()));
   response->set_host(admission.caller().host);
   response->set_acls_enforced(call->shared().gate.enforces_acls());
+  if (const security::oidc::GrantPtr grant = admission.grant()) {
+    response->mutable_groups()->Assign(grant->groups->begin(), grant->groups->end());
+    response->set_expires_in_ms(call->options().security->MillisLeft(*grant));
+  }
+  call->Answer();
+}
+
+void ServeDescribeLogin(UnaryCall* call, const v1::DescribeLoginRequest*,
+                        v1::DescribeLoginResponse* response) {
+  const GrpcServerOptions::Login& login = call->options().login;
+  if (!login.issuer.empty()) {
+    response->set_issuer(login.issuer);
+    response->set_client_id(login.client_id);
+    response->set_scopes(login.scopes);
+  }
   call->Answer();
 }
 
@@ -37,6 +52,7 @@ void AddAuthService(Router& router) {
   router.AddService<v1::Auth>();
   router.AddUnary(ServeLogin);
   router.AddUnary(ServeWhoAmI);
+  router.AddUnary(ServeDescribeLogin);
 }
 
 }  // namespace jangada::server::grpc_api

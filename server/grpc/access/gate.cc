@@ -11,6 +11,7 @@
 #include "server/grpc/call/status_map.h"
 #include "server/net/connection_table.h"
 #include "server/net/grpc_tls.h"
+#include "server/security/address_range.h"
 #include "server/security/security.h"
 
 namespace jangada::server::grpc_api {
@@ -72,9 +73,10 @@ std::string AddressOfPeer(std::string_view peer) {
 
 bool Gate::enforces_acls() const { return security() != nullptr && security()->enforces_acls(); }
 
-Admission Gate::Admit(const grpc::CallbackServerContext& context, const RpcRule& rule) {
+Admission Gate::Admit(const grpc::CallbackServerContext& context, const RpcRule& rule,
+                      const Verdict* verdict) {
   Admission admission(*this, rule);
-  if (security() != nullptr) admission.refusal_ = Identify(context, &admission);
+  if (security() != nullptr) admission.refusal_ = Identify(context, verdict, &admission);
   admission.client_id_ = Header(context, kClientIdKey).value_or("");
   admission.owner_ = admission.forwarded_by_node_ ? Header(context, kOwnerKey).value_or("")
                                                   : admission.caller_.owner();
@@ -108,7 +110,8 @@ void Gate::Prove(const grpc::CallbackServerContext& context) const {
 
 void Admission::Refuse(const Error& error) { refusal_ = StatusOf(error, nullptr, gate_->broker()); }
 
-grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admission* admission) {
+grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, const Verdict* verdict,
+                            Admission* admission) {
   const std::optional<PeerCertificate> certificate = CertificateOf(options_.tls, context);
   const bool from_node = certificate && certificate->is_node;
   const std::optional<std::string_view> client =
@@ -122,7 +125,10 @@ grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admissio
   // In front of a node without TLS or authentication, the header may be meant for a proxy.
   const bool checks_tokens = options_.authentication || options_.tls != nullptr;
   if (const auto header = Header(context, kAuthorizationKey); header && checks_tokens) {
-    admission->token_ = BearerToken(*header);
+    const std::string_view token = BearerToken(*header);
+    if (security()->IsProviderToken(token))
+      return IdentifyByProvider(context, token, verdict, admission);
+    admission->token_ = token;
     Result<std::string> principal = security()->PrincipalOfToken(caller, admission->token_);
     if (!principal.ok()) return Unauthenticated(principal.error(), /*retriable=*/true, broker_);
     caller.principal = *std::move(principal);
@@ -141,9 +147,13 @@ grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admissio
   } else if (options_.authentication && !options_.allow_anonymous) {
     security()->NoteFailedLogin(
         caller, admission->rule_->method->name() + " without a token or a certificate");
-    const Error error{ErrorCode::kPermissionDenied,
-                      "This cluster requires authentication; give a user and a password (--user), "
-                      "or a client certificate (--tls-dir or --tls-cert)."};
+    const Error error{
+        ErrorCode::kPermissionDenied,
+        "This cluster requires authentication; give a user and a password (--user), "
+        "or a client certificate (--tls-dir or --tls-cert)." +
+            std::string(security()->trusts_providers()
+                            ? " With the identity provider, run `jangada login` or send its token."
+                            : "")};
     return Unauthenticated(error, /*retriable=*/false, broker_);
   } else {
     anonymous_calls_.fetch_add(1, std::memory_order_relaxed);
@@ -151,7 +161,53 @@ grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admissio
   return grpc::Status::OK;
 }
 
+grpc::Status Gate::IdentifyByProvider(const grpc::CallbackServerContext& context,
+                                      std::string_view token, const Verdict* verdict,
+                                      Admission* admission) {
+  security::Caller& caller = admission->caller_;
+  if (!security::IsLoopbackHost(caller.host) && !IsEncrypted(context)) {
+    const Error error =
+        security::oidc::Grant::Refusal("a token must not cross a network without TLS");
+    security()->NoteFailedLogin(caller, error.message);
+    return Unauthenticated(error, /*retriable=*/false, broker_);
+  }
+  if (verdict != nullptr && !verdict->ok()) {
+    return Unauthenticated(verdict->error(), /*retriable=*/true, broker_);
+  }
+  security::oidc::GrantPtr grant = verdict != nullptr ? **verdict : security()->KnownGrant(token);
+  if (!grant) {
+    admission->token_ = token;
+    admission->awaits_verdict_ = true;
+    return {grpc::StatusCode::UNAUTHENTICATED, "The token is not verified."};
+  }
+  caller.principal = grant->principal;
+  caller.groups = grant->groups;
+  admission->authenticated_by_ = "token";
+  admission->session_ = std::make_shared<TokenSession>(*security(), std::move(grant));
+  return grpc::Status::OK;
+}
+
+void Gate::Verify(const Admission& admission, Callback<Verdict> done) const {
+  security()->VerifyToken(
+      admission.caller_, admission.token_, [done = std::move(done)](Verdict verdict) mutable {
+        RunAfter(0, [done = std::move(done), verdict = std::move(verdict)]() mutable {
+          done(std::move(verdict));
+        });
+      });
+}
+
+void Admission::Renew(std::string token) const {
+  if (session_ && !token.empty()) session_->Renew(caller_, std::move(token));
+}
+
+void Admission::WhenTokenEnds(Callback<> end) const {
+  if (session_) session_->WhenEnded(std::move(end));
+}
+
 grpc::Status Admission::Reauthenticate() const {
+  if (const Status valid = session_ ? session_->Check() : Status(); !valid.ok()) {
+    return Unauthenticated(valid.error(), /*retriable=*/true, gate_->broker());
+  }
   if (token_.empty()) return grpc::Status::OK;
   const auto principal = gate_->security()->PrincipalOfToken(caller_, token_, kStreamAgeMs);
   if (principal.ok()) return grpc::Status::OK;

@@ -7,17 +7,22 @@
 // 3. the name of the client certificate; a node is a super user;
 // 4. anonymous.
 //
+// A provider's token that the node has not seen lately is verified on the workers. The call then
+// comes to the gate a second time, with the verdict.
+//
 // Any thread; nothing blocks.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
 
 #include <atomic>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
 #include "base/workers.h"
+#include "server/grpc/access/token_session.h"
 #include "server/grpc/grpc_server.h"
 #include "server/security/caller.h"
 
@@ -44,6 +49,9 @@ class Admission {
   const grpc::Status& refusal() const { return refusal_; }
   const RpcRule& rule() const { return *rule_; }
 
+  /// The call is refused so far, but Gate::Verify may change that.
+  bool awaits_verdict() const { return awaits_verdict_; }
+
   /// For the intake, which has reasons of its own.
   void Refuse(const Error& error);
   void Refuse(const grpc::Status& status) { refusal_ = status; }
@@ -51,9 +59,11 @@ class Admission {
   // The rest REQUIRES: ok().
 
   const security::Caller& caller() const { return caller_; }
-  /// "password", "certificate" or "none".
+  /// "password", "token", "certificate" or "none".
   std::string_view authenticated_by() const { return authenticated_by_; }
   bool anonymous() const { return authenticated_by_ == "none"; }
+  /// Null unless the caller has a provider's token.
+  security::oidc::GrantPtr grant() const { return session_ ? session_->grant() : nullptr; }
   /// What the client calls itself; empty: nothing.
   const std::string& client_id() const { return client_id_; }
   /// The user whose share of a table the call takes, also where another node has passed it on;
@@ -64,9 +74,15 @@ class Admission {
   /// Another node has passed the call on, and has applied its client's quota.
   bool charged_elsewhere() const { return charged_elsewhere_; }
 
-  /// A stream asks again for each message. It outlives the expiry of its token, but not the
-  /// deletion of its user or a new password.
+  /// A stream asks again for each message. It outlives the expiry of a password's token, but not
+  /// the deletion of its user or a new password. It ends with a provider's token.
   grpc::Status Reauthenticate() const;
+  /// Takes the field `token` of a stream's message; see TokenSession. It means nothing if it is
+  /// empty, or if the stream began without a provider's token.
+  void Renew(std::string token) const;
+  /// For a stream that may be idle: `end` runs on a thread of gRPC soon after Reauthenticate would
+  /// first refuse a provider's token, unless the admission and its copies are gone by then.
+  void WhenTokenEnds(Callback<> end) const;
   /// Checks all rights of the rule, with the resources that `request` names.
   Status Authorize(const Message& request) const;
   /// As Authorize, for one of the topics that the first request named.
@@ -89,7 +105,9 @@ class Admission {
   grpc::Status refusal_;
   security::Caller caller_;
   std::string_view authenticated_by_ = "none";
-  std::string token_;
+  std::string token_;  // a password's, or one that awaits its verdict
+  bool awaits_verdict_ = false;
+  std::shared_ptr<TokenSession> session_;  // of a provider's token
   std::string client_id_;
   std::string owner_;
   bool forwarded_by_node_ = false;  // which audits the call
@@ -98,12 +116,18 @@ class Admission {
 
 class Gate {
  public:
+  using Verdict = Result<security::oidc::GrantPtr>;
+
   /// Both outlive the gate.
   Gate(const Broker& broker, const GrpcServerOptions& options)
       : broker_(broker), options_(options) {}
 
   /// Before the request is parsed: who calls, and the rights that no field of it decides.
-  Admission Admit(const grpc::CallbackServerContext& context, const RpcRule& rule);
+  /// `verdict`: what Verify has answered; null the first time.
+  Admission Admit(const grpc::CallbackServerContext& context, const RpcRule& rule,
+                  const Verdict* verdict = nullptr);
+  /// `done` runs on a thread of gRPC. REQUIRES: `admission` awaits a verdict.
+  void Verify(const Admission& admission, Callback<Verdict> done) const;
 
   /// The call's connection belongs to a client that was let in; see connection_table.h.
   void Prove(const grpc::CallbackServerContext& context) const;
@@ -117,7 +141,11 @@ class Gate {
  private:
   bool IsChargedElsewhere(const grpc::CallbackServerContext& context,
                           const Admission& admission) const;
-  grpc::Status Identify(const grpc::CallbackServerContext& context, Admission* admission);
+  grpc::Status Identify(const grpc::CallbackServerContext& context, const Verdict* verdict,
+                        Admission* admission);
+  grpc::Status IdentifyByProvider(const grpc::CallbackServerContext& context,
+                                  std::string_view token, const Verdict* verdict,
+                                  Admission* admission);
 
   const Broker& broker_;
   const GrpcServerOptions& options_;

@@ -45,6 +45,7 @@ Filter Ids(const char* field, Filter::How how = kDrop) {
 const RpcRule kRules[] = {
   {.rpc = "Auth/Login", .needs = {}, .before_login = true},
   {"Auth/WhoAmI", kOffered, {}},
+  {.rpc = "Auth/DescribeLogin", .needs = {}, .before_login = true},
 
   {"Log/InitProducer", kNotOffered, {AnyTopic(kWrite)}},
   {"Log/Produce", kOffered,

@@ -35,19 +35,12 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
       : shared_(shared),
         client_host_(HostOf(context.peer())),
         intake_(shared, context),
-        admission_(intake_.AdmitStream(v1::GroupMemberRequest())),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
-    scope_.SetCaller(admission_);
-    shared_.meter.Began(admission_.rule());
-  }
+        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
 
-  void Begin(std::shared_ptr<GroupStreamCall> self) {
-    self_ = std::move(self);
-    if (!admission_.ok()) return Refuse(admission_.refusal());
-    stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
-      if (auto call = weak.lock()) call->GiveUp(Stopping());
-    });
-    StartRead(&arrived_);
+  void Begin(const std::shared_ptr<GroupStreamCall>& self) {
+    self_ = self;
+    intake_.AdmitStream(v1::GroupMemberRequest::default_instance(),
+                        [self](Admission admission) { self->OnAdmission(std::move(admission)); });
   }
 
  private:
@@ -61,9 +54,11 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
     self_.reset();
   }
 
+  void OnAdmission(Admission admission);
   void ReadRequest();
   grpc::Status CheckAccess();
   void Refuse(const grpc::Status& status);
+  void OnTokenEnded();
   void FindEnd();
   void OnFound(const Result<NodeId>& node);
   MemberVoice Voice();
@@ -81,8 +76,9 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   ServiceContext& shared_;
   const std::string client_host_;
   Intake intake_;
-  const Admission admission_;
-  CallScope scope_;  // constant after construction
+  // Both are constant after OnAdmission.
+  Admission admission_;
+  CallScope scope_;
   std::shared_ptr<GroupStreamCall> self_;
   uint64_t stopping_id_ = 0;
   grpc::ByteBuffer arrived_;                 // the read's
@@ -99,12 +95,44 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   std::deque<AddressShares::Share> commits_;  // read, ack not written
   bool reading_ = true;                       // a read is under way, or its request is being taken
   bool writing_ = false;
+  bool admitting_ = true;
   bool finding_ = false;          // FindEnd is at work, and uses the API
   std::optional<Status> ending_;  // once all is written that was said
   grpc::Status refusal_;          // unless OK, it takes the place of `ending_`
   bool gone_ = false;             // nobody hears us any more
   bool finished_ = false;
 };
+
+void GroupStreamCall::OnAdmission(Admission admission) {
+  admission_ = std::move(admission);
+  scope_.SetCaller(admission_);
+  shared_.meter.Began(admission_.rule());
+  if (admission_.ok()) {
+    stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
+      if (auto call = weak.lock()) call->GiveUp(Stopping());
+    });
+    admission_.WhenTokenEnds([weak = weak_from_this()] {
+      if (auto call = weak.lock()) call->OnTokenEnded();
+    });
+  } else {
+    Refuse(admission_.refusal());
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    admitting_ = false;
+  }
+  Taken();
+  FinishIfOver();
+}
+
+void GroupStreamCall::OnTokenEnded() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (finished_ || ending_) return;
+    refusal_ = admission_.Reauthenticate();
+  }
+  GiveUp({});
+}
 
 void GroupStreamCall::OnReadDone(bool ok) {
   if (!ok) return GiveUp({});  // it says no more, or its connection broke: who knows
@@ -120,9 +148,16 @@ void GroupStreamCall::ReadRequest() {
   if (!expanded.ok()) return Refuse(expanded);
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
   if (!weight.ok()) return GiveUp(weight.error());
+  // The token stays at this node.
+  const size_t token_bytes = read_.token().size();
+  const bool only_renews =
+      token_bytes > 0 && read_.message_case() == v1::GroupMemberRequest::MESSAGE_NOT_SET;
+  admission_.Renew(std::exchange(*read_.mutable_token(), {}));
+  if (only_renews) return Taken();
   const std::string& client = admission_.caller().host;
   // A heartbeat is small, and must not end a member whose neighbours are busy.
-  std::optional share = shared_.request_bytes.TryTake(client, *weight > kSmallBytes ? *weight : 0);
+  std::optional share =
+      shared_.request_bytes.TryTake(client, *weight > kSmallBytes + token_bytes ? *weight : 0);
   if (!share) return GiveUp(Throttled(shared_, client));
   if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) return Refuse(allowed);
   if (to == nullptr) {
@@ -299,7 +334,8 @@ void GroupStreamCall::FinishIfOver() {
   grpc::Status status = grpc::Status::OK;
   {
     const std::lock_guard lock(mutex_);
-    if (finished_ || writing_ || finding_ || !(gone_ || (ending_ && said_.empty()))) return;
+    if (finished_ || writing_ || finding_ || admitting_ || !(gone_ || (ending_ && said_.empty())))
+      return;
     finished_ = true;
     if (gone_) {
       status = grpc::Status::CANCELLED;

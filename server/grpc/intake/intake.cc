@@ -32,8 +32,30 @@ void AuthorizeFields(const google::protobuf::Message& request, Admission& admiss
 
 }  // namespace
 
+template <class Next>
+void Intake::AdmitCaller(const RpcRule& rule, Next next) {
+  Admission admission = shared_.gate.Admit(context_, rule);
+  if (!admission.awaits_verdict()) return next(WithCallShare(std::move(admission)));
+  shared_.gate.Verify(admission, [this, &rule, first = admission,
+                                  next = std::move(next)](const Gate::Verdict& verdict) mutable {
+    // gRPC may have forgotten the peer of a call that was cancelled meanwhile.
+    if (context_.IsCancelled()) {
+      first.Refuse(grpc::Status::CANCELLED);
+      return next(std::move(first));
+    }
+    next(WithCallShare(shared_.gate.Admit(context_, rule, &verdict)));
+  });
+}
+
 void Intake::AdmitRequest(grpc::ByteBuffer& wire, Message* request, Callback<Admission> done) {
-  Admission admission = AdmitCaller(*request);
+  AdmitCaller(RuleOf(request->GetDescriptor()),
+              [this, &wire, request, done = std::move(done)](Admission admission) mutable {
+                TakeRequest(std::move(admission), wire, request, std::move(done));
+              });
+}
+
+void Intake::TakeRequest(Admission admission, grpc::ByteBuffer& wire, Message* request,
+                         Callback<Admission> done) {
   TurnClock::NoteRequest(admission.rule().method->name().c_str());
   if (admission.ok()) {
     const Status room = TakeRoom(admission, wire.Length());
@@ -59,10 +81,12 @@ void Intake::AdmitRequest(grpc::ByteBuffer& wire, Message* request, Callback<Adm
                     });
 }
 
-Admission Intake::AdmitStream(const Message& empty) {
-  Admission admission = AdmitCaller(empty);
-  AuthorizeFields(empty, admission);
-  return admission;
+void Intake::AdmitStream(const Message& empty, Callback<Admission> done) {
+  AdmitCaller(RuleOf(empty.GetDescriptor()),
+              [&empty, done = std::move(done)](Admission admission) mutable {
+                AuthorizeFields(empty, admission);
+                done(std::move(admission));
+              });
 }
 
 grpc::Status Intake::NoRequest() const {
@@ -70,8 +94,7 @@ grpc::Status Intake::NoRequest() const {
                   shared_.broker);
 }
 
-Admission Intake::AdmitCaller(const Message& request) {
-  Admission admission = shared_.gate.Admit(context_, RuleOf(request.GetDescriptor()));
+Admission Intake::WithCallShare(Admission admission) {
   if (!admission.ok()) return admission;
   if (std::optional share = shared_.calls.TryTake(admission.caller().host, 1)) {
     call_share_ = *std::move(share);

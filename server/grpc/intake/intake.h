@@ -22,10 +22,12 @@ class Intake {
       : shared_(shared), context_(context) {}
 
   /// For a call with one request. Empties `wire`, and fills `request` if the call is admitted.
-  /// `done` may destroy the intake. It runs at once, or on a worker if the request is costly.
+  /// `done` may destroy the intake. It runs at once, or later if the request is costly or its token
+  /// new.
   void AdmitRequest(grpc::ByteBuffer& wire, Message* request, Callback<Admission> done);
-  /// For a stream of requests like `empty`. The stream parses and authorizes each itself.
-  Admission AdmitStream(const Message& empty);
+  /// For a stream of requests like `empty`, which lives for ever. The stream parses and authorizes
+  /// each itself. `done` runs at once, or later on a thread of gRPC; the call must not end before.
+  void AdmitStream(const Message& empty, Callback<Admission> done);
 
   /// Ends a call whose one request has not arrived: the client sent none or went away, or gRPC
   /// refused its size. The gate does not see such a call, because its peer may be unknown by then.
@@ -38,7 +40,12 @@ class Intake {
   }
 
  private:
-  Admission AdmitCaller(const Message& request);
+  /// Calls `next` with the caller's admission, which holds its share of calls.
+  template <class Next>
+  void AdmitCaller(const RpcRule& rule, Next next);
+  Admission WithCallShare(Admission admission);
+  void TakeRequest(Admission admission, grpc::ByteBuffer& wire, Message* request,
+                   Callback<Admission> done);
   /// For the request as it has arrived, which may wait for the workers.
   Status TakeRoom(const Admission& admission, size_t wire_bytes);
   grpc::Status Parse(const Admission& admission, grpc::ByteBuffer& wire, Message* request);

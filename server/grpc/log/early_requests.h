@@ -19,11 +19,13 @@ class EarlyRequests {
   /// The send window of our libraries, and one batch of the usual largest size.
   static constexpr size_t kMostBytes = (256 << 10) + (1 << 20);
 
-  EarlyRequests(ParkingPlaces& places, std::string address)
-      : places_(places), address_(std::move(address)) {}
+  explicit EarlyRequests(ParkingPlaces& places) : places_(places) {}
   ~EarlyRequests() { Clear(); }
   EarlyRequests(const EarlyRequests&) = delete;
   EarlyRequests& operator=(const EarlyRequests&) = delete;
+
+  /// Before the first request.
+  void SetAddress(std::string address) { address_ = std::move(address); }
 
   bool empty() const { return requests_.empty(); }
   /// The stream is not read until its pauses have ended.
@@ -69,7 +71,7 @@ class EarlyRequests {
   }
 
   ParkingPlaces& places_;
-  const std::string address_;
+  std::string address_;
   std::deque<grpc::ByteBuffer> requests_;
   size_t weight_ = 0;
   bool is_parked_ = false;

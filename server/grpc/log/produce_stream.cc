@@ -49,15 +49,24 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
       : shared_(shared),
         is_narrow_(is_narrow),
         intake_(shared, context),
-        admission_(intake_.AdmitStream(v1::ProduceStreamRequest())),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
-    scope_.SetCaller(admission_);
-    shared_.meter.Began(admission_.rule());
+        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
+
+  void Begin(const std::shared_ptr<ProduceStreamCall>& self) {
+    self_ = self;
+    intake_.AdmitStream(v1::ProduceStreamRequest::default_instance(),
+                        [self](Admission admission) { self->OnAdmission(std::move(admission)); });
   }
 
-  void Begin(std::shared_ptr<ProduceStreamCall> self) {
-    self_ = std::move(self);
+ private:
+  void OnAdmission(Admission admission) {
+    admission_ = std::move(admission);
+    scope_.SetCaller(admission_);
+    shared_.meter.Began(admission_.rule());
     if (!admission_.ok()) return Refuse(admission_.refusal());
+    early_.SetAddress(admission_.caller().host);
+    admission_.WhenTokenEnds([weak = weak_from_this()] {
+      if (auto call = weak.lock()) call->OnTokenEnded();
+    });
     stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
       if (auto call = weak.lock()) call->Stop();
     });
@@ -65,7 +74,6 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     Taken();
   }
 
- private:
   /// A request between its reading and the writing of its ack.
   struct Ticket {
     int64_t number = 0;
@@ -101,6 +109,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void Append(Ticket ticket);
   void Answer(Ticket ticket, Result<ProduceResult> result);
   void Stop();
+  void OnTokenEnded();
   void Refuse(const grpc::Status& status);
 
   void Pause(int64_t pause_us);
@@ -115,8 +124,9 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   ServiceContext& shared_;
   const bool is_narrow_;
   Intake intake_;
-  const Admission admission_;
-  CallScope scope_;  // constant after construction
+  // Both are constant after OnAdmission.
+  Admission admission_;
+  CallScope scope_;
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kProduce};
   std::shared_ptr<ProduceStreamCall> self_;
   uint64_t stopping_id_ = 0;
@@ -131,7 +141,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
 
   // Under mutex_.
   std::mutex mutex_;
-  EarlyRequests early_{shared_.parking, admission_.ok() ? admission_.caller().host : ""};
+  EarlyRequests early_{shared_.parking};
   std::map<TopicPartition, OpenQueue> queues_;
   std::deque<Ack> acks_;  // the front is being written if writing_
   size_t requests_ = 0;   // read, ack not written
@@ -168,6 +178,9 @@ void ProduceStreamCall::ReadRequest() {
   ticket.bytes = arrived_.Length();
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
   if (!weight.ok()) return Refuse(StatusOf(weight.error(), nullptr, shared_.broker));
+  const bool only_renews = !read_.token().empty() && !read_.has_produce();
+  admission_.Renew(std::exchange(*read_.mutable_token(), {}));
+  if (only_renews) return Taken();
   read_weight_ = *weight;
   ticket.number = read_.number();
   {
@@ -390,6 +403,17 @@ void ProduceStreamCall::OnCancel() {
 void ProduceStreamCall::Stop() {
   {
     const std::lock_guard lock(mutex_);
+    stopped_ = true;
+  }
+  FinishIfOver();
+}
+
+/// As Refuse, but a request may be being taken.
+void ProduceStreamCall::OnTokenEnded() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (finished_ || stopped_) return;
+    refusal_ = admission_.Reauthenticate();
     stopped_ = true;
   }
   FinishIfOver();

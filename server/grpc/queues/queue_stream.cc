@@ -30,13 +30,9 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   QueueStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
         intake_(shared, context),
-        admission_(intake_.AdmitStream(v1::ReceiveRequest())),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
-    scope_.SetCaller(admission_);
-    shared_.meter.Began(admission_.rule());
-  }
+        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
 
-  void Begin(std::shared_ptr<QueueStreamCall> self);
+  void Begin(const std::shared_ptr<QueueStreamCall>& self);
 
  private:
   // gRPC's callbacks.
@@ -49,6 +45,7 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
     self_.reset();
   }
 
+  void OnAdmission(Admission admission);
   void Post(Callback<> task);
   void Parse();
   void OnRequest(const v1::ReceiveRequest& request);
@@ -64,8 +61,9 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
 
   ServiceContext& shared_;
   Intake intake_;
-  const Admission admission_;
-  CallScope scope_;  // constant after construction
+  // Both are constant after OnAdmission.
+  Admission admission_;
+  CallScope scope_;
   std::shared_ptr<QueueStreamCall> self_;
   uint64_t stopping_id_ = 0;
   grpc::ByteBuffer arrived_;  // the read's
@@ -74,7 +72,7 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
 
   // On the strand.
   std::unique_ptr<WorkerLine> line_;
-  std::unique_ptr<QueueWorker> worker_;
+  std::unique_ptr<QueueWorker> worker_;  // null until the admission
   v1::ReceiveRequest subscription_;
   AnswerBudget::Share leaving_share_;
   int ticks_ = 0;
@@ -89,18 +87,32 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   bool is_finished_ = false;
 };
 
-void QueueStreamCall::Begin(std::shared_ptr<QueueStreamCall> self) {
-  self_ = std::move(self);
+void QueueStreamCall::Begin(const std::shared_ptr<QueueStreamCall>& self) {
+  self_ = self;
+  intake_.AdmitStream(v1::ReceiveRequest::default_instance(), [self](Admission admission) {
+    self->Post([self, admission = std::move(admission)]() mutable {
+      self->OnAdmission(std::move(admission));
+    });
+  });
+}
+
+void QueueStreamCall::OnAdmission(Admission admission) {
+  admission_ = std::move(admission);
+  scope_.SetCaller(admission_);
+  shared_.meter.Began(admission_.rule());
   const auto post = [weak = weak_from_this()](Callback<> task) {
     if (const auto call = weak.lock()) call->Post(std::move(task));
   };
   line_ = std::make_unique<WorkerLine>(shared_, admission_, scope_, post);
   worker_ = std::make_unique<QueueWorker>(*line_);
-  if (!admission_.ok()) return Post([this] { End(admission_.refusal(), std::nullopt); });
+  if (is_gone_) return End(grpc::Status::CANCELLED, std::nullopt);
+  if (!admission_.ok()) return End(admission_.refusal(), std::nullopt);
+  admission_.WhenTokenEnds(
+      line_->Then<>([this] { End(admission_.Reauthenticate(), std::nullopt); }));
   stopping_id_ = shared_.stopping.OnCancel(line_->Then<>([this] {
     End(StatusOf(Stopping(), nullptr, shared_.broker), std::nullopt, kLastAnswersOfStopUs);
   }));
-  Post([this] { Tick(); });
+  Tick();
 }
 
 void QueueStreamCall::Post(Callback<> task) {
@@ -108,7 +120,7 @@ void QueueStreamCall::Post(Callback<> task) {
   strand_.Post([self, task = std::move(task)]() mutable {
     if (self->is_finished_) return;
     task();
-    self->GoOn();
+    if (self->worker_) self->GoOn();
   });
 }
 
@@ -146,6 +158,7 @@ void QueueStreamCall::Parse() {
 
 void QueueStreamCall::OnRequest(const v1::ReceiveRequest& request) {
   if (ending_) return;
+  admission_.Renew(request.token());
   if (request.has_subscribe() && !subscription_.has_subscribe()) {
     if (request.subscribe().topics_size() > static_cast<int>(kMaxTopicsOfQueue)) {
       return Fail({ErrorCode::kInvalidArgument, "A queue reads 100 topics at most."});
@@ -187,7 +200,7 @@ void QueueStreamCall::OnWriteDone(bool ok) {
 void QueueStreamCall::OnCancel() {
   Post([this] {
     is_gone_ = true;
-    End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
+    if (worker_) End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
   });
 }
 

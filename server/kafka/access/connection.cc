@@ -8,6 +8,7 @@
 #include "server/kafka/protocol/messages/18_api_versions.h"
 #include "server/kafka/protocol/messages/36_sasl_authenticate.h"
 #include "server/quotas/throttle.h"
+#include "server/security/address_range.h"
 
 namespace jangada::server::kafka {
 
@@ -21,11 +22,13 @@ Connection::Connection(HandlerContext& shared, std::shared_ptr<const ListenerPol
       caller_(std::make_shared<security::Caller>(
           security::Caller{.host = security::CanonicalHost(address), .api = "kafka"})) {}
 
-void Connection::SetName(Proof proof, std::string principal, bool super_user) {
+void Connection::SetName(Proof proof, std::string principal, bool super_user,
+                         security::Groups groups) {
   auto caller = std::make_shared<security::Caller>(*caller_);
   caller->principal = std::move(principal);
   caller->former_principal.clear();
   caller->super_user = super_user;
+  caller->groups = std::move(groups);
   caller_ = std::move(caller);
   proof_ = proof;
 }
@@ -71,6 +74,11 @@ std::optional<std::string> Connection::Admit(int16_t key) {
     state_ = State::kFailed;
     return "its SASL session has expired, and it has not reauthenticated";
   }
+  if (const Status valid = grant_ ? shared_.options.security->CheckGrant(*grant_) : Status();
+      !valid.ok()) {
+    state_ = State::kFailed;
+    return valid.error().message;
+  }
   if (proof_ == Proof::kNone && listener_->login == Login::kTransition) shared_.meter.Anonymous();
   served_ = true;
   return std::nullopt;
@@ -87,12 +95,17 @@ SaslOutcome Connection::BeginSasl(const std::string& mechanism, bool raw) {
   if (state_ != State::kIdle || (again ? raw : served_)) {
     return Fail(Code::kIllegalSaslState, "SaslHandshake came out of order");
   }
-  if (std::ranges::find(offered, mechanism) != offered.end()) {
-    exchange_ = shared_.options.security->BeginSasl(mechanism);
-  }
-  if (exchange_ == nullptr) {
+  const bool is_offered = std::ranges::find(offered, mechanism) != offered.end();
+  const bool is_bearer = mechanism == security::kBearerMechanism;
+  if (is_offered && !is_bearer) exchange_ = shared_.options.security->BeginSasl(mechanism);
+  if (is_bearer ? !is_offered : exchange_ == nullptr) {
     return Fail(Code::kUnsupportedSaslMechanism,
-                "the client's SASL mechanism is not in security.sasl_mechanisms");
+                is_bearer ? "the client asks for OAUTHBEARER, which needs oidc.issuer"
+                          : "the client's SASL mechanism is not in security.sasl_mechanisms");
+  }
+  if (is_bearer && !has_tls_ && !security::IsLoopbackHost(address())) {
+    return Fail(Code::kUnsupportedSaslMechanism,
+                "a token must not cross a network without TLS; use security.protocol=SASL_SSL");
   }
   if (again && mechanism != mechanism_) {
     return Fail(Code::kIllegalSaslState, "reauthentication cannot change the SASL mechanism");
@@ -115,7 +128,9 @@ void Connection::StepSasl(std::string message, Callback<SaslOutcome> done) {
       done(self->OnStep(std::move(step)));
     });
   };
-  shared_.options.security->StepSasl(*caller_, exchange_, std::move(message), std::move(on_step));
+  security::Security& security = *shared_.options.security;
+  if (exchange_ == nullptr) return security.StepBearer(*caller_, message, std::move(on_step));
+  security.StepSasl(*caller_, exchange_, std::move(message), std::move(on_step));
 }
 
 SaslOutcome Connection::OnStep(Result<security::SaslStep> step) {
@@ -123,7 +138,8 @@ SaslOutcome Connection::OnStep(Result<security::SaslStep> step) {
     state_ = State::kFailed;
     return {.code = Code::kSaslAuthenticationFailed,
             .text = step.error().message,
-            .retriable = step.error().code != ErrorCode::kPermissionDenied};
+            .retriable = step.error().code != ErrorCode::kPermissionDenied &&
+                         step.error().code != ErrorCode::kFailedPrecondition};
   }
   if (step->principal.empty()) {
     state_ = State::kExchanging;
@@ -132,12 +148,21 @@ SaslOutcome Connection::OnStep(Result<security::SaslStep> step) {
   if (proof_ == Proof::kSasl && step->principal != caller_->principal) {
     return Fail(Code::kSaslAuthenticationFailed, "reauthentication cannot change the user");
   }
-  SetName(Proof::kSasl, std::move(step->principal), false);
+  grant_ = std::move(step->grant);
+  SetName(Proof::kSasl, std::move(step->principal), false, grant_ ? grant_->groups : nullptr);
   state_ = State::kIdle;
   exchange_ = nullptr;
-  const int64_t lifetime_ms = listener_->session_lifetime_ms;
+  const int64_t lifetime_ms = SessionLifetimeMs();
   if (lifetime_ms > 0) expires_us_ = shared_.NowUs() + lifetime_ms * 1000;
   return {.text = std::move(step->reply), .session_lifetime_ms = lifetime_ms};
+}
+
+int64_t Connection::SessionLifetimeMs() const {
+  // Java's client counts in nanoseconds, which a token for centuries would overflow.
+  constexpr int64_t kYearMs = int64_t{365} * 24 * 3600 * 1000;
+  const int64_t limit_ms = listener_->session_lifetime_ms;
+  if (!grant_) return limit_ms;
+  return std::min(shared_.options.security->MillisLeft(*grant_), limit_ms > 0 ? limit_ms : kYearMs);
 }
 
 SaslOutcome Connection::Fail(Code code, std::string why) {

@@ -47,6 +47,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// A call that ends on another thread keeps a copy.
   const std::shared_ptr<const security::Caller>& caller() const { return caller_; }
 
+  /// The connection is encrypted, so a token may cross it. REQUIRES: no request has come yet.
+  void OnTls() { has_tls_ = true; }
   /// Names the client by its verified certificate. REQUIRES: no request has come yet.
   /// `former_subject`: x509::FormerSubject; empty: the same.
   void OnCertificate(const std::string& subject, bool is_node,
@@ -59,6 +61,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   /// Only ApiVersions and SASL are served until it has.
   bool must_log_in() const;
+  /// Of a request until then. Only the message with a provider's token may be a long one.
+  size_t max_login_frame_bytes() const {
+    return mechanism_ == security::kBearerMechanism ? security::kMaxBytesWithToken
+                                                    : kMaxLoginFrameBytes;
+  }
   /// A request was let in that is no part of connecting or logging in.
   bool was_served() const { return served_; }
   bool expects_raw_message() const { return state_ == State::kExchanging && raw_; }
@@ -91,7 +98,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   enum class State : uint8_t { kIdle, kExchanging, kVerifying, kFailed };
   enum class Proof : uint8_t { kNone, kCertificate, kSasl };
 
-  void SetName(Proof proof, std::string principal, bool super_user);
+  void SetName(Proof proof, std::string principal, bool super_user, security::Groups groups = {});
+  int64_t SessionLifetimeMs() const;
   SaslOutcome OnStep(Result<security::SaslStep> step);
   /// Ends the connection's logins, and audits why.
   SaslOutcome Fail(Code code, std::string why);
@@ -112,6 +120,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool raw_ = false;
   std::string mechanism_;
   std::shared_ptr<security::SaslExchange> exchange_;
+  bool has_tls_ = false;
+  security::oidc::GrantPtr grant_;  // of a provider's token
   std::optional<int64_t> expires_us_;
   std::atomic<int64_t> muted_until_us_ = 0;      // 0: it never was
   std::atomic<uint64_t> muted_at_revision_ = 0;  // of the quotas

@@ -298,7 +298,8 @@ bool Session::OnReadError(const error_code& error) {
 }
 
 bool Session::RefusesBeforeLogin(size_t frame_bytes) {
-  if (frame_bytes <= kMaxLoginFrameBytes || !connection_->must_log_in()) return false;
+  if (!connection_->must_log_in() || frame_bytes <= connection_->max_login_frame_bytes())
+    return false;
   Refuse("a client that has not authenticated sent a request of " + std::to_string(frame_bytes) +
          " bytes");
   return true;
@@ -392,7 +393,7 @@ void Session::OnStarted() {
 
 bool Session::HasEnough() const {
   if (queued_ || connection_->verifying() || connection_->is_with_workers()) return true;
-  if (connection_->must_log_in()) return bytes_ >= kMaxLoginFrameBytes;
+  if (connection_->must_log_in()) return bytes_ >= connection_->max_login_frame_bytes();
   return slots_.size() >= kMaxKafkaRequestsInFlight || bytes_ >= kMaxKafkaConnectionBytes;
 }
 

@@ -132,6 +132,7 @@ void Session::SubmitStep(const std::shared_ptr<Handshake>& handshake) {
 
 void Session::OnHandshake(const Handshake& handshake) {
   tls_ = handshake.stream;
+  connection_->OnTls();
   if (const auto certificate = group_.options().tls->CertificateOf(tls_->ssl())) {
     connection_->OnCertificate(certificate->subject, certificate->is_node,
                                certificate->former_subject);

@@ -9,6 +9,7 @@
 #include "server/broker/limits.h"
 #include "server/broker/local_broker.h"
 #include "server/cluster/feature_level.h"
+#include "server/config/oidc_config.h"
 #include "server/controller/upgrade.h"
 #include "server/net/tls_context.h"
 #include "server/node/process/allowance.h"
@@ -120,7 +121,10 @@ Result<std::unique_ptr<Security>> OpenSecurity(const Config& config) {
                          .audit_max_bytes = options.audit_max_bytes,
                          // A flood of logins leaves half of the cores to the shards.
                          .worker_threads = std::clamp<size_t>(ReadAllowance().processors / 2, 1, 4),
-                         .offered_scram = OfferedScram(options.sasl_mechanisms)});
+                         .offered_scram = OfferedScram(options.sasl_mechanisms),
+                         .issuers = IssuersOf(config),
+                         .keys_folder = config.data_dir,
+                         .keys_refresh_ms = config.oidc.keys_refresh_ms});
 }
 
 void AuditRefusedHandshakes(TlsContext& tls, Security& security) {
@@ -141,6 +145,10 @@ void LocalSecurity::Follow(const ClusterMetadata& metadata) {
   // Should the log be replayed, what was revoked must not come back meanwhile.
   if (metadata.version < version_) return;
   version_ = metadata.version;
+  // A node of an older program would refuse the same token, and ignore ACLs for groups.
+  const Error too_early = NeedsFeatureLevel(kProvidersFeatureLevel, metadata.feature_level);
+  security_.SetProvidersAllowed(metadata.feature_level >= kProvidersFeatureLevel ? Status()
+                                                                                 : too_early);
   security_.Load(metadata.security);
 }
 
@@ -159,6 +167,9 @@ Result<std::vector<security::UserDescription>> LocalSecurity::ListUsers() const 
 
 void LocalSecurity::AlterUser(const Caller& caller, UserChange change, Callback<Status> done) {
   if (const Status valid = CheckUserChange(change); !valid.ok()) return done(valid);
+  if (const Status free = security_.CheckNewUser(change.name); !free.ok() && !change.set.empty()) {
+    return done(free);
+  }
   if (const Status loaded = security_.CheckLoaded(); !loaded.ok()) return done(loaded);
   auto audit = [&security = security_, caller, action = ActionOf(change), name = change.name,
                 detail = DetailOf(change), done = std::move(done)](const Status& outcome) mutable {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/crc32c.h"
+#include "server/config/oidc_config.h"
 #include "server/config/security_config.h"
 
 namespace jangada::server {
@@ -91,6 +92,12 @@ std::map<std::string, std::string> SharedOptionsOf(const Config& config) {
   options["security.sasl_mechanisms"] = ChecksumOf(config.security.sasl_mechanisms);
   options["security.principal_mapping_rules"] =
       ChecksumOf({config.security.principal_mapping_rules});
+  std::vector<std::string> issuers;
+  for (const IssuerConfig& one : IssuersOf(config)) {
+    issuers.push_back(one.issuer + " " + ChecksumOf(one.audience) + " " + one.principal_claim +
+                      " " + one.groups_claim + " " + one.prefix);
+  }
+  options["the issuers, audiences, claims and prefixes of oidc.*"] = ChecksumOf(issuers);
   options["tls.node_subjects"] = ChecksumOf(config.tls.node_subjects);
   options["tls.mode"] = Describe(PeerTls(config));
   options["tls.grpc_mode"] = Describe(GrpcPortTls(config));

@@ -159,7 +159,7 @@ class OneNodeTest(AccessCase):
         nobody = self.connect(Identity(ca_file=self.cluster.ca_file))
         for metadata in ({}, {"authorization": "Bearer 1.2.3"}, {"jangada-forwarded": "1"}):
             nobody.metadata = metadata
-            for method in METHODS.keys() - {"Auth/Login"}:
+            for method in METHODS.keys() - {"Auth/Login", "Auth/DescribeLogin"}:
                 self.assertEqual(nobody.status(method), "UNAUTHENTICATED", (method, metadata))
 
     def test_every_rpc_is_counted_under_its_service_and_method(self) -> None:
@@ -181,7 +181,8 @@ class OneNodeTest(AccessCase):
             self.assertEqual(refusals(self.cluster.page(1, "/metrics"), method), before)
 
     def test_every_rpc_needs_exactly_its_rights(self) -> None:
-        self.assertEqual(METHODS.keys() - NEEDS.keys(), {"Auth/Login", "Log/ProduceStream"})  # tested below
+        tested_elsewhere = {"Auth/Login", "Auth/DescribeLogin", "Log/ProduceStream"}
+        self.assertEqual(METHODS.keys() - NEEDS.keys(), tested_elsewhere)
         who, client = self.user("walker", "")
         client.metadata["jangada-forwarded"] = "1"  # grants nothing, and spares the wait for an unknown topic
         for method, (rights, request) in NEEDS.items():

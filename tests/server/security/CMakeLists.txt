@@ -1,1 +1,2 @@
-jangada_test(security_unit_test SOURCES acl_test.cc authentication_test.cc security_test.cc LIBS jangada_security)
+jangada_test(security_unit_test SOURCES acl_test.cc authentication_test.cc security_test.cc verifier_test.cc
+  LIBS jangada_security nlohmann_json::nlohmann_json PkgConfig::CJOSE)

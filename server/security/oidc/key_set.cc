@@ -1,0 +1,135 @@
+#include "server/security/oidc/key_set.h"
+
+#include <cjose/cjose.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/invalid.h"
+#include "server/security/oidc/json_fields.h"
+
+namespace jangada::server::security::oidc {
+namespace {
+
+constexpr size_t kMinRsaBits = 2'048;
+/// A signature of a longer key takes milliseconds to check.
+constexpr size_t kMaxRsaBits = 8'192;
+
+struct Algorithm {
+  std::string_view name;
+  std::string_view curve;  // empty: RSA
+};
+constexpr auto kAlgorithms = std::to_array<Algorithm>({{"RS256", ""},
+                                                       {"RS384", ""},
+                                                       {"RS512", ""},
+                                                       {"PS256", ""},
+                                                       {"PS384", ""},
+                                                       {"PS512", ""},
+                                                       {"ES256", "P-256"},
+                                                       {"ES384", "P-384"},
+                                                       {"ES512", "P-521"}});
+
+struct Release {
+  void operator()(cjose_jwk_t* key) const { cjose_jwk_release(key); }
+  void operator()(cjose_jws_t* token) const { cjose_jws_release(token); }
+};
+
+bool IsForSignatures(const Json& key) {
+  const auto operations = key.find("key_ops");
+  if (operations != key.end() && std::ranges::count(TextsOf(*operations), "verify") == 0) {
+    return false;
+  }
+  return !key.contains("use") || TextIn(key, "use") == "sig";
+}
+
+}  // namespace
+
+struct PublicKey::Parts {
+  std::string id;
+  std::string algorithm;  // empty: any that fits; Entra's keys name none
+  std::string curve;      // empty: RSA
+  std::string text;
+  std::unique_ptr<cjose_jwk_t, Release> key;
+};
+
+namespace {
+
+/// Null: it is of no use here. Only the public parts are handed to the library.
+std::unique_ptr<PublicKey::Parts> ReadKey(const Json& given) {
+  const std::string type = TextIn(given, "kty");
+  const bool is_rsa = type == "RSA";
+  if ((!is_rsa && type != "EC") || !IsForSignatures(given)) return nullptr;
+  Json kept = {{"kty", type}};
+  for (const char* name : is_rsa ? std::vector{"n", "e"} : std::vector{"crv", "x", "y"}) {
+    if (TextIn(given, name).empty()) return nullptr;
+    kept[name] = TextIn(given, name);
+  }
+  for (const char* name : {"kid", "alg"}) {
+    if (!TextIn(given, name).empty()) kept[name] = TextIn(given, name);
+  }
+  auto parts = std::make_unique<PublicKey::Parts>(PublicKey::Parts{
+      TextIn(kept, "kid"), TextIn(kept, "alg"), TextIn(kept, "crv"), kept.dump(), nullptr});
+  if (!parts->algorithm.empty() && !IsAcceptedAlgorithm(parts->algorithm)) return nullptr;
+  cjose_err error{};
+  parts->key.reset(cjose_jwk_import(parts->text.data(), parts->text.size(), &error));
+  ERR_clear_error();
+  if (!parts->key) return nullptr;
+  const size_t bits = cjose_jwk_get_keysize(parts->key.get(), &error);
+  return is_rsa && (bits < kMinRsaBits || bits > kMaxRsaBits) ? nullptr : std::move(parts);
+}
+
+}  // namespace
+
+bool IsAcceptedAlgorithm(std::string_view algorithm) {
+  return std::ranges::count(kAlgorithms, algorithm, &Algorithm::name) > 0;
+}
+
+PublicKey::PublicKey(std::unique_ptr<const Parts> parts) : parts_(std::move(parts)) {}
+PublicKey::~PublicKey() = default;
+
+const std::string& PublicKey::id() const { return parts_->id; }
+const std::string& PublicKey::text() const { return parts_->text; }
+
+bool PublicKey::Fits(std::string_view algorithm) const {
+  const auto* known = std::ranges::find(kAlgorithms, algorithm, &Algorithm::name);
+  return known != kAlgorithms.end() && known->curve == parts_->curve &&
+         (parts_->algorithm.empty() || parts_->algorithm == algorithm);
+}
+
+bool PublicKey::HasSigned(std::string_view token) const {
+  cjose_err error{};
+  const std::unique_ptr<cjose_jws_t, Release> read(
+      cjose_jws_import(token.data(), token.size(), &error));
+  const bool has_signed = read && cjose_jws_verify(read.get(), parts_->key.get(), &error);
+  ERR_clear_error();  // the next TLS handshake on this thread would take them for its own
+  return has_signed;
+}
+
+Result<KeySet> ReadKeySet(const std::string& json, const KeySet& earlier) {
+  const Json document = ParseJson(json);
+  const auto listed = document.find("keys");
+  if (listed == document.end() || !listed->is_array()) return Invalid("it is no JWK set");
+  KeySet keys;
+  for (const Json& given : *listed) {
+    std::unique_ptr<PublicKey::Parts> parts = ReadKey(given);
+    if (!parts) continue;
+    if (keys.size() == kMaxKeys) return Invalid("it has more than 100 keys");
+    const auto same = std::ranges::find(earlier, parts->text, &PublicKey::text);
+    keys.push_back(same != earlier.end() ? *same : std::make_shared<PublicKey>(std::move(parts)));
+  }
+  if (keys.empty()) {
+    return Invalid(
+        "it has no signing key of RSA with 2,048 to 8,192 bits, or of P-256, P-384 or P-521");
+  }
+  return keys;
+}
+
+std::string WriteKeySet(const KeySet& keys) {
+  std::string list;
+  for (const auto& key : keys) list += (list.empty() ? "" : ",") + key->text();
+  return R"({"keys":[)" + list + "]}";
+}
+
+}  // namespace jangada::server::security::oidc
