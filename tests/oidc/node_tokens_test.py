@@ -169,6 +169,10 @@ class TokensTest(unittest.TestCase):
             self.assertRegex(stream.end(), "^UNAUTHENTICATED: .*has expired", request)
         with self.assertRaisesRegex(grpc.RpcError, "has expired"):
             list(reader)
+        producer = renewed[log_pb2.ProduceStreamRequest]
+        producer.send(log_pb2.ProduceStreamRequest(number=1, produce=order()))
+        answers = [next(producer.answers) for _ in range(2)]  # none is for the token
+        self.assertEqual([(one.number, one.WhichOneof("outcome")) for one in answers], [(0, "ack"), (1, "ack")])
         others = [self.shop(subject="bob"), self.provider.token("alice", groups=["shop", "more"]), self.shop(-1)]
         causes = ["another name", "other groups", r"has expired \d+ s ago"]
         for (request, stream), other, cause in zip(renewed.items(), others, causes, strict=True):

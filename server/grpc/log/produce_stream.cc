@@ -178,7 +178,7 @@ void ProduceStreamCall::ReadRequest() {
   ticket.bytes = arrived_.Length();
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
   if (!weight.ok()) return Refuse(StatusOf(weight.error(), nullptr, shared_.broker));
-  const bool only_renews = !read_.token().empty() && !read_.has_produce();
+  const bool only_renews = !read_.token().empty() && read_.produce().ByteSizeLong() == 0;
   admission_.Renew(std::exchange(*read_.mutable_token(), {}));
   if (only_renews) return Taken();
   read_weight_ = *weight;
