@@ -43,6 +43,7 @@ void Exchange(SaslExchange exchange, std::string_view first, std::string_view se
 }
 
 void Plain(std::string_view message) {
+  (void)security::ReadBearerMessage(message);  // the other mechanism of one message
   // For any other user the time would go into the thousands of iterations of a decoy.
   const std::string user = SaslExchange::Plain().ClaimedUser(message);
   if (user == "u" || std::ranges::count(message, '\0') != 2)

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Self, TypeVar
 
 from tests.fixture.closed_cluster import CLOSED, ClosedCluster, Identity
+from tests.fixture.identity_provider import IdentityProvider
 from tests.fixture.local_cluster import BIN, wait_until
 from tests.lived_in.client_thread import PATIENCE, ClientThread
 from tests.lived_in.comparison import compare
@@ -35,6 +36,7 @@ class LivedInCluster(ClosedCluster):
     def __init__(self, programs: pathlib.Path = BIN, security: Sequence[str] | None = CLOSED, nodes: int = 3) -> None:
         super().__init__(nodes=nodes, settings=SETTINGS, security=security)
         self.programs = programs
+        self.provider = IdentityProvider(self.folder)
         self.history = History()
         self.application = Identity()  # as whom new clients connect
         self.producers: list[ClientThread[Any]] = []
@@ -42,6 +44,7 @@ class LivedInCluster(ClosedCluster):
         self.features = [feature(self) for feature in all_features()]
 
     def __enter__(self) -> Self:
+        self.provider.__enter__()
         super().__enter__()
         try:
             self._build()
@@ -54,6 +57,7 @@ class LivedInCluster(ClosedCluster):
         try:
             self._stop_clients()
         finally:
+            self.provider.__exit__()
             super().__exit__()
 
     def _build(self) -> None:
@@ -67,9 +71,14 @@ class LivedInCluster(ClosedCluster):
         self.check()
 
     def settings_of(self, number: int) -> list[str]:
-        return [*super().settings_of(number), f"node.rack=rack-{number}"]
+        provider = self.provider.settings() if self.trusts_provider else []
+        return [*super().settings_of(number), *provider, f"node.rack=rack-{number}"]
 
     # ---- for features ----
+
+    @property
+    def trusts_provider(self) -> bool:
+        return self.security is not None and self.programs == BIN
 
     @property
     def has_lost_records(self) -> bool:
