@@ -66,6 +66,12 @@ class PythonPackageTest(unittest.TestCase):
     def test_the_client_works_at_a_closed_node(self) -> None:
         self.play("security")
 
+    def test_the_sources_of_tokens_work(self) -> None:
+        self.play("token_source")
+
+    def test_the_client_works_with_a_providers_tokens(self) -> None:
+        self.play("token")
+
     def test_the_producer_works(self) -> None:
         self.play("producer")
 

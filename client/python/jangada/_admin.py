@@ -3,11 +3,12 @@
 from collections.abc import Mapping
 
 from ._errors import JangadaError, from_failures
+from ._node import Node
 from ._nodes import Nodes
 from ._offsets import Isolation, list_offsets
 from ._reading import ReadOptions
 from ._records import TopicPartition
-from .v1 import admin_pb2, auth_pb2, group_pb2
+from .v1 import admin_pb2, group_pb2
 
 Settings = Mapping[str, str | int | float | bool]
 
@@ -20,9 +21,20 @@ def _text(key: str, value: str | int | float | bool) -> str:
     return str(int(value) if isinstance(value, float) and value.is_integer() else value)
 
 
-def whoami(nodes: Nodes) -> str:
-    request = auth_pb2.WhoAmIRequest()
-    return nodes.call(lambda node, seconds: node.auth.WhoAmI(request, timeout=seconds)).principal
+class Principal(str):
+    """A client as ACLs name it: "User:alice", "User:oidc:alice"."""
+
+    groups: tuple[str, ...] = ()  # of a provider's token: "Group:oidc:payments"
+    authenticated_by: str = "none"  # or "password", "token", "certificate"
+    expires_in: float | None = None  # the seconds that a provider's token had left
+
+
+def whoami(nodes: Nodes) -> Principal:
+    answer = nodes.call(Node.who_am_i)
+    principal = Principal(answer.principal)
+    principal.groups, principal.authenticated_by = tuple(answer.groups), answer.authenticated_by
+    principal.expires_in = answer.expires_in_ms / 1000 or None
+    return principal
 
 
 def create_topic(nodes: Nodes, name: str, partitions: int, replicas: int | None, configs: Settings | None,

@@ -19,12 +19,13 @@ from ._nodes import Nodes
 from ._offsets import Isolation, Place
 from ._partitioners import Partitioner, chooser
 from ._producer import Writer
+from ._provider import ClientCredentials
 from ._read_topics import ReadTopics
 from ._reading import OutOfRange, ReadOptions
 from ._receiver import Receiver
 from ._record_batch import Compression, codec_named
 from ._records import Data, Key, SentKey, SentValue, TopicPartition, Value
-from ._security import File, choose
+from ._security import File, choose, choose_source
 from ._sender import SenderOptions
 from ._topics import PartitionCounts
 from ._transactions import Transactions
@@ -51,7 +52,8 @@ class BaseClient:
     def __init__(self, bootstrap: str | Sequence[str] | None = None, *, timeout: float = 30.0, tls: bool | None = None,
                  tls_dir: File = None, tls_ca: File = None, tls_cert: File = None, tls_key: File = None,
                  tls_server_name: str | None = None, user: str | None = None, password: str | None = None,
-                 password_file: File = None, client_id: str | None = None,
+                 password_file: File = None, oidc: ClientCredentials | None = None, token_file: File = None,
+                 token_callback: Callable[[], str] | None = None, client_id: str | None = None,
                  partitioner: Partitioner = "murmur2_random") -> None:
         """`bootstrap` names the gRPC addresses of nodes, as a list or as "host:port,host:port"; by default those of
         $JANGADA_BOOTSTRAP, or 127.0.0.1:7092. The client learns the other nodes with its first call. Calls retry at
@@ -60,6 +62,10 @@ class BaseClient:
 
         The other arguments are the command line's options for TLS and the user, and default to the same variables, such
         as $JANGADA_TLS_CA. Any of them turns TLS on, unless `tls` is False. Files are read once, here.
+
+        In place of a user, an identity provider's token may name the client: it is fetched with the credentials
+        `oidc`, read from `token_file` as that changes, or returned by `token_callback`, which runs on a thread of
+        the client. The client renews it, and sends it only over TLS or to loopback.
         """
         if bootstrap is None:
             bootstrap = os.environ.get("JANGADA_BOOTSTRAP") or "127.0.0.1:7092"
@@ -68,8 +74,9 @@ class BaseClient:
             raise ValueError(f"bootstrap is host:port of one or more nodes, such as 127.0.0.1:7092, not {bootstrap!r}")
         if not timeout > 0:
             raise ValueError(f"timeout is a number of seconds above 0, not {timeout!r}")
-        security = choose(tls=tls, folder=tls_dir, ca=tls_ca, cert=tls_cert, key=tls_key, server_name=tls_server_name,
-                          user=user, password=password, password_file=password_file)
+        source = choose_source(oidc, token_file, token_callback, has_login=bool(user or password or password_file))
+        security = choose(addresses, tls=tls, folder=tls_dir, ca=tls_ca, cert=tls_cert, key=tls_key, source=source,
+                          server_name=tls_server_name, user=user, password=password, password_file=password_file)
         if client_id is not None and not (isinstance(client_id, str) and re.fullmatch(r"[!-~]{1,255}", client_id)):
             raise ValueError(f"client_id has 1 to 255 characters of ASCII and no spaces, not {client_id!r}")
         self._choose = chooser(partitioner)
@@ -90,8 +97,10 @@ class BaseClient:
             return
         _fork.keep(self._nodes)
         self._writer.sender.disown()
-        read = self._read
+        read, tokens = self._read, self._nodes.tokens
         self._open()
+        if tokens and self._nodes.tokens:
+            self._nodes.tokens.inherit(tokens)
         self._read = read.copy_after_fork()
         for user in self._users.copy():
             user._after_fork()

@@ -49,8 +49,8 @@ class Client(BaseClient):
     def __exit__(self, kind: object, *_: object) -> None:
         run(self._close(BLOCKING, None, is_failing=kind is not None, has_finished_work=kind is None))
 
-    def whoami(self) -> str:
-        """The principal that ACLs see: "User:alice"."""
+    def whoami(self) -> _admin.Principal:
+        """The principal that ACLs see: "User:alice". It is a str that also has the `groups` of a provider's token."""
         return _admin.whoami(self._nodes)
 
     def create_topic(self, name: str, *, partitions: int = 1, replicas: int | None = None,

@@ -79,6 +79,7 @@ class Process:
         self.has_last_task = False
         self.calls = Gate()
         self.streams = Gate()
+        self.fetches = Gate()  # of tokens
         self._forking = threading.RLock()
         self._was_idle = True
         self._keeper: grpc.Channel | None = None
@@ -119,6 +120,9 @@ class Process:
         if self._keeper is None and self.may_connect and self._connections:
             # With its last channel gRPC shuts down in the background, under a lock that a child would inherit.
             self._keeper = grpc.insecure_channel("127.0.0.1:1")  # it makes no call, so it never connects
+        # A fetch may hold a lock of the resolver or of OpenSSL. One that takes longer most likely waits for a socket.
+        self.fetches.set_shut(True)
+        self.fetches.empties_within(FINISH_SECONDS)
         self.calls.set_shut(True)
         self.calls.empties_within(FINISH_SECONDS)
         self._end_streams()
@@ -131,6 +135,7 @@ class Process:
             self._was_idle = self.calls.empties_within(0.05) and self.streams.empties_within(0.05) and were_out
 
     def resume(self) -> None:
+        self.fetches.set_shut(False)
         self.calls.set_shut(False)
         self.streams.set_shut(False)
         self._forking.release()

@@ -18,6 +18,7 @@ from ._errors import LOG, JangadaError, closed, from_detail, from_failures
 from ._node import Node
 from ._nodes import PAUSE_SECONDS, Nodes, StreamHandle
 from ._records import TopicPartition
+from ._tokens import Renewal
 from ._waiting import BLOCKING, Signal, run, start_thread
 from .v1 import common_pb2, group_pb2
 
@@ -233,7 +234,8 @@ class Member:
             if not self._subscribe.member_id:  # a first join that breaks leaves a member that the group waits for
                 stream.node.changes.add(stream)
         try:
-            for response in self._handle.hold(stream.node.groups.Join(self._requests(stream))):
+            requests = self._requests(stream, Renewal(self._nodes.tokens))
+            for response in self._handle.hold(stream.node.groups.Join(requests)):
                 stream.heard_at = time.monotonic()
                 was_settled = stream.is_settled
                 self._hear(stream, response)
@@ -262,15 +264,18 @@ class Member:
         if was_overdue:
             self._on_news()
 
-    def _requests(self, stream: _Stream) -> Iterator[Request]:
+    def _requests(self, stream: _Stream, renewal: Renewal) -> Iterator[Request]:
         beat_at = time.monotonic() + HEARTBEAT_SECONDS
         while True:
             try:
-                if (request := stream.outbox.get(timeout=max(beat_at - time.monotonic(), 0))) is None:
+                seconds = min(max(beat_at - time.monotonic(), 0), renewal.check_seconds)
+                if (request := stream.outbox.get(timeout=seconds)) is None:
                     return
                 yield request
             except queue.Empty:
                 pass
+            if not self._is_leaving and (token := renewal.take()):
+                yield Request(token=token)
             if (now := time.monotonic()) >= beat_at:
                 beat_at = now + HEARTBEAT_SECONDS
                 self._watch(stream, now)

@@ -21,9 +21,10 @@ from ._errors import LOG, JangadaError, closed
 from ._node import Node
 from ._security import Security
 from ._tls import diagnose
+from ._tokens import TokenRefused, Tokens
 from ._waiting import start_thread
 from ._watchdog import Watchdog
-from .v1 import admin_pb2, auth_pb2
+from .v1 import admin_pb2
 
 ATTEMPT_SECONDS = 10.0  # a call without an answer is given up after this long, or after a third of a shorter timeout
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
@@ -61,11 +62,13 @@ class Nodes:
 
     def __init__(self, addresses: Sequence[str], timeout: float, security: Security,
                  client_id: str | None = None) -> None:
-        self._tls = security.tls
+        self._security = security
+        self.tokens = Tokens(security.token_source) if security.token_source else None
         self._process = _fork.current
         self.reached_a_node = False
         self.is_closed = False
-        self._connect = functools.partial(Node, security=security, client_id=client_id, on_wait=Watchdog(self).wake)
+        self._connect = functools.partial(Node, security=security, tokens=self.tokens, client_id=client_id,
+                                          on_wait=Watchdog(self).wake)
         self._named = {address: self._connect(address) for address in addresses}
         self._cluster_id = ""
         self._advertised: set[str] = set()
@@ -89,6 +92,8 @@ class Nodes:
             return
         with self._lock:
             self.is_closed = True
+        if self.tokens:
+            self.tokens.close()
         for node in [*self._named.values(), *self._learnt.values()]:
             node.connection.close()
 
@@ -147,8 +152,7 @@ class Nodes:
     def greet(self, node: Node) -> bool:
         """Whether the node answers, and serves the client's cluster."""
         try:
-            if node.login:
-                node.login.refresh(self.attempt_seconds)
+            node.log_in(self.attempt_seconds)
             self._confirm(node, self.attempt_seconds)
         except JangadaError as error:
             LOG.debug("%s is not used: %s", node.address, error)
@@ -173,14 +177,15 @@ class Nodes:
         try:
             cluster = node.admin.DescribeCluster(admin_pb2.DescribeClusterRequest(), timeout=seconds)
         except grpc.RpcError as failure:
-            raise node.error_of(failure).copy(maybe_done=False) from None  # the caller's own request was not sent
+            raise node.error_of(failure, is_preparation=True) from None
         # Behind a tunnel or a published port, an advertised address may lead to another cluster.
         if node.address not in self._named and cluster.cluster_id != self._cluster_id:
             raise JangadaError(f"the cluster advertises {node.address}, where another cluster answers; name more of "
                                "its nodes", "UNAVAILABLE", retriable=True)
         if cluster.controller_node_id:  # else its list may be empty or outdated
             self._cluster_id = cluster.cluster_id
-            self._advertised = {one.grpc_address for one in cluster.nodes if one.grpc_address}
+            self._advertised = {one.grpc_address for one in cluster.nodes
+                                if one.grpc_address and self._security.may_reach(one.grpc_address)}
             node.confirmed_at = time.monotonic()
 
     def pass_over(self, node: Node, probe_seconds: float = 0) -> None:
@@ -199,10 +204,11 @@ class Nodes:
         faults: dict[Node, str | None] = {}  # of TLS, by the nodes to which no connection was made
         diagnosed_at = 0.0
         while True:
-            node, began = self.current, time.monotonic()
+            node, began, token = self.current, time.monotonic(), None
             try:
-                if node.login:
-                    node.login.refresh(min(self.attempt_seconds, deadline - time.monotonic()))
+                token = node.log_in(min(self.attempt_seconds, deadline - time.monotonic()))
+                if token and not token.is_confirmed:
+                    node.who_am_i(min(self.attempt_seconds, deadline - time.monotonic()))
                 if time.monotonic() - node.confirmed_at > REFRESH_SECONDS:
                     self._confirm(node, min(self.attempt_seconds, deadline - time.monotonic()))
                 answer = attempt(node, min(self.attempt_seconds, deadline - time.monotonic()))
@@ -214,9 +220,11 @@ class Nodes:
                 error = failure
             if self.is_closed:
                 raise closed("client").copy(maybe_done or error.maybe_done)
+            if isinstance(error, TokenRefused) and self.tokens and token:
+                error = self.tokens.judge(token, node.address, error)
             if error.code == "UNAVAILABLE" and "(failed to connect" in str(error):
                 if node not in faults or (not faults[node] and began - diagnosed_at > PROBE_SECONDS):
-                    faults[node] = diagnose(node.address, self._tls)  # on a busy machine it may find nothing at first
+                    faults[node] = diagnose(node.address, self._security.tls)  # on a busy machine it may miss at first
                     diagnosed_at = time.monotonic()
                 if fault := faults[node]:
                     # One node's bad certificate must not stop a client.
@@ -247,7 +255,7 @@ class Nodes:
     def reach(self, on_retry: Callable[[JangadaError], None] | None = None) -> Node:
         """A node that answers, and at which the user is logged in: where to begin a stream."""
         def attempt(node: Node, seconds: float) -> Node:
-            node.auth.WhoAmI(auth_pb2.WhoAmIRequest(), timeout=seconds)
+            node.who_am_i(seconds)
             return node
 
         return self.call(attempt, on_retry)

@@ -10,6 +10,7 @@ from ._errors import JangadaError
 from ._node import Node
 from ._nodes import Nodes, StreamHandle
 from ._partition_queue import Batch, Identity, PartitionQueue
+from ._tokens import Renewal, TokenRefused
 from ._waiting import start_thread
 from .v1 import log_pb2
 
@@ -26,8 +27,8 @@ class Try(NamedTuple):
 class Source(Protocol):
     """It is called from the stream's threads."""
 
-    def next_try(self, stream: "ProduceStream") -> Try | None:
-        """Blocks. None: the stream is no longer used."""
+    def next_try(self, stream: "ProduceStream", seconds: float) -> Try | None:
+        """Blocks. None: the time is over, or the stream is no longer used and has been cancelled."""
 
     def on_trouble(self, error: JangadaError) -> None: ...
 
@@ -54,20 +55,24 @@ class ProduceStream:
             # No batch leaves before a node has answered, so that an outage leaves their fate known.
             self.node = node = self._nodes.reach(self._source.on_trouble)
             try:
-                for answer in self._handle.hold(node.log.ProduceStream(self._requests())):
+                for answer in self._handle.hold(node.log.ProduceStream(self._requests(Renewal(self._nodes.tokens)))):
                     self._source.on_answer(self, answer)
                 error = JangadaError(f"{node.address} ended the stream", "UNAVAILABLE", retriable=True, maybe_done=True)
             except grpc.RpcError as failure:
                 error = node.error_of(failure)
+                error.maybe_done |= isinstance(error, TokenRefused)  # of the batches that were sent before
         except Exception as failure:
             error = self._nodes.explain(failure)
         self._source.on_end(self, error)
 
-    def _requests(self) -> Iterator[log_pb2.ProduceStreamRequest]:
-        while attempt := self._source.next_try(self):
-            request = log_pb2.ProduceStreamRequest(number=attempt.number)
-            self._fill(request.produce, attempt)
-            yield request
+    def _requests(self, renewal: Renewal) -> Iterator[log_pb2.ProduceStreamRequest]:
+        while not self._handle.is_cancelled:
+            if token := renewal.take():
+                yield log_pb2.ProduceStreamRequest(number=-1, token=token)  # no batch has this number
+            if attempt := self._source.next_try(self, renewal.check_seconds):
+                request = log_pb2.ProduceStreamRequest(number=attempt.number)
+                self._fill(request.produce, attempt)
+                yield request
 
     def _fill(self, request: log_pb2.ProduceRequest, attempt: Try) -> None:
         producer_id, epoch = attempt.identity

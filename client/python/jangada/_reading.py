@@ -189,8 +189,11 @@ class Reading:
                 wanted.offset = offset
             if self._ends is not None:
                 wanted.end_offset = self._ends[where]
+        seconds = self._nodes.attempt_seconds * self._stretch
+        if tokens := self._nodes.tokens:
+            seconds = min(seconds, tokens.stream_seconds())
         try:
-            for response in handle.hold(node.log.Consume(request, timeout=self._nodes.attempt_seconds * self._stretch)):
+            for response in handle.hold(node.log.Consume(request, timeout=seconds)):
                 piece = _decode(response)
                 yield piece
                 # To the back, so that the next stream of a slow reader begins with the other partitions.

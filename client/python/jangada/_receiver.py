@@ -21,6 +21,7 @@ from ._errors import LOG, JangadaError, closed
 from ._node import Node
 from ._nodes import PAUSE_SECONDS, Nodes, StreamHandle
 from ._settlement import Settlement
+from ._tokens import Renewal
 from ._waiting import BLOCKING, Deadline, Signal, Waiter, run, start_thread
 from .v1 import queue_pb2
 
@@ -232,7 +233,7 @@ class Receiver:
         with self._process.calls, self._lock:  # a fork either finds the stream or holds it back
             self._stream = stream
         try:
-            for response in self._handle.hold(node.queues.Receive(self._requests(stream))):
+            for response in self._handle.hold(node.queues.Receive(self._requests(stream, Renewal(self._nodes.tokens)))):
                 stream.silent_ticks = 0
                 self._hear(stream, response)
             has_left = stream.is_half_closed
@@ -268,7 +269,7 @@ class Receiver:
         if self._is_leaving and (jobs := self._claims.retry_seen()):
             LOG.warning("queue %s retries the jobs that were unsettled at the close: %d", self._subscribe.queue, jobs)
 
-    def _requests(self, stream: _Stream) -> Iterator[Request]:
+    def _requests(self, stream: _Stream, renewal: Renewal) -> Iterator[Request]:
         """Its end is the half-close."""
         subscribe: Request.Subscribe | None = self._subscribe
         tick_at = time.monotonic() + TICK_SECONDS
@@ -282,8 +283,8 @@ class Receiver:
                     tick_at = time.monotonic() + TICK_SECONDS
                     self._tick(stream)
                 settlements = self._claims.take_due()
-            if subscribe is not None or settlements:
-                yield Request(subscribe=subscribe, settlements=settlements)
+            if (token := renewal.take()) or subscribe is not None or settlements:
+                yield Request(subscribe=subscribe, settlements=settlements, token=token)
                 subscribe = None
             elif is_leaving:
                 stream.is_half_closed = True

@@ -2,9 +2,12 @@
 
 import os
 import pathlib
-from dataclasses import dataclass, field
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
 
-from ._tls import Tls, without_mark
+from ._provider import ClientCredentials, Provider
+from ._tls import Tls, is_loopback, without_mark
+from ._token_sources import Source, TokenCallback, TokenFile
 
 File = str | os.PathLike[str] | None
 
@@ -14,6 +17,11 @@ class Security:
     tls: Tls | None
     user: str | None
     password: str = field(repr=False)
+    token_source: Source | None = None
+
+    def may_reach(self, address: str) -> bool:
+        """A provider's token travels only over TLS or to loopback."""
+        return bool(self.tls) or not self.token_source or is_loopback(address.rpartition(":")[0])
 
 
 def _variable(name: str) -> str | None:
@@ -39,8 +47,36 @@ def _read_password(file: str | os.PathLike[str]) -> str:
     return text.rstrip("\r\n")
 
 
-def choose(*, tls: bool | None, folder: File, ca: File, cert: File, key: File, server_name: str | None,
-           user: str | None, password: str | None, password_file: File) -> Security:
+def _credentials_of_variables() -> ClientCredentials | None:
+    """Without a secret the variables are meant for `jangada login`."""
+    if not (secret_file := _variable("OIDC_CLIENT_SECRET_FILE")):
+        return None
+    return ClientCredentials(client_id=_variable("OIDC_CLIENT_ID") or "", client_secret_file=secret_file,
+                             issuer=_variable("OIDC_ISSUER"), token_url=_variable("OIDC_TOKEN_URL"),
+                             scope=_variable("OIDC_SCOPE"), audience=_variable("OIDC_AUDIENCE"),
+                             ca_file=_variable("OIDC_CA"))
+
+
+def choose_source(oidc: ClientCredentials | None, file: File, callback: Callable[[], str] | None,
+                  has_login: bool) -> Source | None:
+    """`has_login`: an argument names a user or a password. Variables count only if no argument names an identity."""
+    given = sum(one is not None for one in (oidc, file, callback)) + has_login
+    if given > 1:
+        raise ValueError("give only one of user, oidc, token_file and token_callback")
+    if not given:
+        oidc, file = _credentials_of_variables(), _variable("TOKEN_FILE")
+        if sum(map(bool, (oidc, file, _variable("USER")))) > 1:
+            raise ValueError("set only one of $JANGADA_USER, $JANGADA_TOKEN_FILE and $JANGADA_OIDC_CLIENT_SECRET_FILE")
+    if oidc is not None:
+        return Provider(oidc)
+    if file is not None:
+        return TokenFile(file)
+    return None if callback is None else TokenCallback(callback)
+
+
+def choose(addresses: Sequence[str], *, tls: bool | None, folder: File, ca: File, cert: File, key: File,
+           server_name: str | None, user: str | None, password: str | None, password_file: File,
+           source: Source | None) -> Security:
     """Arguments come before variables. A key stays with its certificate, and a password file with its user."""
     if tls is None and not (folder or ca or cert or user) and (mode := _variable("TLS")):
         if mode not in ("on", "off"):
@@ -53,15 +89,20 @@ def choose(*, tls: bool | None, folder: File, ca: File, cert: File, key: File, s
     if key_file and not cert_file:
         raise ValueError("tls_key is given without tls_cert; give both")
     server_name = server_name or _variable("TLS_SERVER_NAME")
-    user = user or _variable("USER")
+    user = None if source else user or _variable("USER")
     if password and password_file:
         raise ValueError("give password or password_file, not both")
-    if _variable("USER") in (None, user):
+    if _variable("USER") in (None, user) and not source:
         password_file = password_file or _variable("PASSWORD_FILE")
     if password_file and not password:
         password = _read_password(password_file)
     if bool(user) != bool(password):
         raise ValueError("a login needs user and either password or password_file")
-    if tls is None:
-        tls = bool(ca_file or cert_file or server_name or user)
-    return Security(Tls(ca_file, cert_file, key_file, server_name) if tls else None, user, password or "")
+    plain = Security(None, user, password or "", source)
+    exposed = [address for address in addresses if not plain.may_reach(address)]
+    if tls or (tls is None and (ca_file or cert_file or server_name or user or exposed)):
+        return replace(plain, tls=Tls(ca_file, cert_file, key_file, server_name))
+    if exposed:
+        raise ValueError(f"a token is sent only over TLS or to loopback, and {exposed[0]} is not loopback; leave out "
+                         "tls=False and $JANGADA_TLS=off")
+    return plain

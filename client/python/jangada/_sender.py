@@ -252,10 +252,11 @@ class Sender:
 
     # ---- for the stream ----
 
-    def next_try(self, stream: ProduceStream) -> Try | None:
+    def next_try(self, stream: ProduceStream, seconds: float) -> Try | None:
+        deadline = time.monotonic() + seconds
         with self._lock:
-            while stream is self._stream:
-                now, due = time.monotonic(), math.inf
+            while stream is self._stream and (now := time.monotonic()) < deadline:
+                due = deadline
                 for queue in self._held.active:
                     if identity := queue.identity or self._identify(queue):
                         ready_at = queue.ready_at(self._options.linger, self._flight_bytes < PIPELINE_BYTES)

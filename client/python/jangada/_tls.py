@@ -2,6 +2,7 @@
 
 import codecs
 import contextlib
+import ipaddress
 import os
 import pathlib
 import socket
@@ -47,6 +48,26 @@ def _unmarked(path: str) -> Iterator[str]:
             yield str(copy)
 
 
+def trust(context: ssl.SSLContext, ca: str | None, argument: str) -> None:
+    """The authorities of this file, or else the system's."""
+    try:
+        if ca:
+            with _unmarked(ca) as authorities:
+                context.load_verify_locations(authorities)
+        else:
+            context.load_default_certs()
+    except (OSError, UnicodeError) as error:
+        raise ValueError(f"{argument} must name a file of PEM certificates; {ca}: {error}") from None
+
+
+def is_loopback(host: str) -> bool:
+    """Whether a secret may go to this host without TLS. No name is looked up."""
+    try:
+        return ipaddress.ip_address(host.strip("[]")).is_loopback
+    except ValueError:
+        return host.lower() == "localhost"
+
+
 class Tls:
     """Immutable. Raises ValueError for a file that is unusable, and JangadaError for an expired certificate."""
 
@@ -54,14 +75,7 @@ class Tls:
         self.server_name = server_name
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.context.set_alpn_protocols(["h2"])
-        try:
-            if ca:
-                with _unmarked(ca) as authorities:
-                    self.context.load_verify_locations(authorities)
-            else:
-                self.context.load_default_certs()
-        except (OSError, UnicodeError) as error:
-            raise ValueError(f"tls_ca must name a file of PEM certificates; {ca}: {error}") from None
+        trust(self.context, ca, "tls_ca")
         if cert:
             try:
                 key = key or (cert if b"PRIVATE KEY" in _read(cert) else str(pathlib.Path(cert).with_suffix(".key")))

@@ -38,7 +38,7 @@ class Client(BaseClient):
     async def __aexit__(self, kind: object, *_: object) -> None:
         await self._close(ASYNCIO, None, is_failing=kind is not None, has_finished_work=kind is None)
 
-    async def whoami(self) -> str:
+    async def whoami(self) -> _admin.Principal:
         return await asyncio.to_thread(_admin.whoami, self._nodes)
 
     async def create_topic(self, name: str, *, partitions: int = 1, replicas: int | None = None,
