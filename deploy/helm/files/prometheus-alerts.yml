@@ -174,6 +174,14 @@ groups:
           summary: "{{ $labels.instance }} cannot use its changed TLS files."
           description: "It keeps the old certificate, but would not start again. Its log names the file and the reason."
 
+      - alert: JangadaProviderKeysStale
+        expr: jangada_oidc_keys_current == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch the keys of {{ $labels.issuer }}."
+          description: "It refuses tokens of new keys, and still accepts withdrawn ones. `jangada status` names the cause."
+
       - alert: JangadaGroupLagging
         expr: max by (cluster, job, namespace, service, group) (jangada_group_lag_seconds) > 900
         for: 15m

@@ -21,6 +21,7 @@ Series = list[dict[str, str]]
 # Half an hour of one node, a value a minute, in promtool's notation.
 ZERO, ONE = "0x30", "1x30"
 DEAD, LIVE = 'jangada_nodes{state="dead"}', 'jangada_nodes{state="live"}'
+KEYS_CURRENT = 'jangada_oidc_keys_current{issuer="https://login.example.com"}'
 HEALTHY = {
     "up": ONE, "jangada_ready": ONE, "jangada_controller_known": ONE, "jangada_uptime_seconds": "9000+60x30",
     "jangada_partitions_without_leader": ZERO, "jangada_partitions_read_only": ZERO,
@@ -32,7 +33,7 @@ HEALTHY = {
     "jangada_tls_certificate_days_left": "31x30", "jangada_tls_files_refused": ZERO, "jangada_store_lost_entries": ZERO,
     "jangada_oldest_transaction_seconds": "59x30",
     "jangada_compaction_failed_replicas": ZERO, "jangada_compaction_pending_seconds": "0+60x30",
-    DEAD: ZERO, LIVE: "3x30",
+    KEYS_CURRENT: ONE, DEAD: ZERO, LIVE: "3x30",
 }
 # A pod without an address is no target, so all its series end.
 GONE = {name: re.split("[-+x]", values)[0] + "x5 stale" for name, values in HEALTHY.items()}
@@ -74,6 +75,8 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (1, {"jangada_tls_certificate_days_left": "29x30"}, ["CertificateExpiring"]),
     (1, {"jangada_tls_certificate_days_left": "6x30"}, ["CertificateAlmostExpired"]),
     (1, {"jangada_tls_files_refused": ONE}, ["CertificateFilesRefused"]),
+    (1, {KEYS_CURRENT: "1x10 0x19"}, ["ProviderKeysStale"]),
+    (3, {KEYS_CURRENT: "1x20 0x9"}, []),  # the provider restarts
     (1, {"jangada_group_lag_seconds": "600+60x30"}, ["GroupLagging"]),
     (1, {"jangada_groups_missed_records": "0x29 600"}, ["GroupMissedRecords"]),
     (1, {"jangada_oldest_transaction_seconds": "0x20 60+60x9"}, ["TransactionOpen"]),
