@@ -2,12 +2,13 @@
 # Checks the Helm chart, the compose file and the image, without Docker and without a kubelet. docs/kubernetes.md says
 # what that shows and what it does not. Needs root: all runs in namespaces of its own, which reach no other machine.
 #
-#   scripts/kubernetes.sh [render] [values] [api] [rollout] [compose] [chart]
+#   scripts/kubernetes.sh [render] [values] [api] [rollout] [oidc] [compose] [chart]
 #
 #   render   helm lint, the schemas of the values and of Kubernetes, docker-compose config
 #   values   what the chart makes of its values, alone and as a dependency; its alert rules under promtool
 #   api      installs, upgrades, grows and shrinks the chart in a real API server with its controllers
 #   rollout  upgrades it there while pods are down
+#   oidc     starts a node with the chart's options for identity providers, and logs in with that API server's tokens
 #   compose  runs the image by itself, and as the compose file says
 #   chart    runs the chart's pods: first start, rolling restart, growth, empty volumes; takes minutes
 #
@@ -22,12 +23,12 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 checks=()
 for argument in "$@"; do
   case "$argument" in
-    render | values | api | rollout | compose | chart) checks+=("$argument") ;;
+    render | values | api | rollout | oidc | compose | chart) checks+=("$argument") ;;
     -h | --help) print_help; exit 0 ;;
     *) usage_error "$argument is not a check of this command." ;;
   esac
 done
-((${#checks[@]})) || checks=(render values api rollout compose chart)
+((${#checks[@]})) || checks=(render values api rollout oidc compose chart)
 ((EUID == 0)) || die "the checks make namespaces, which needs root."
 
 "$ROOT/scripts/setup.sh" --package
@@ -49,8 +50,10 @@ fi
 
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
+if [[ " ${checks[*]} " =~ \ (oidc|compose|chart)\  && -z "${JANGADA_BIN:-}" ]]; then
+  "$ROOT/scripts/build.sh" release installable
+fi
 if [[ " ${checks[*]} " =~ \ (compose|chart)\  ]]; then
-  [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release installable
   python3 "$ROOT/scripts/lib/oci_image.py" "${JANGADA_BIN:-$ROOT/build/release/bin}" "$work"
   JANGADA_IMAGE_FILE="$(echo "$work"/*.oci.tar)"
   export JANGADA_IMAGE_FILE

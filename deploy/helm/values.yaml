@@ -34,6 +34,33 @@ firstUser:
 console:
   passwordSecret: ""  # holds the key `password`
 
+# Clients may log in with the tokens of an identity provider. It needs tls.
+# A file is {secret: NAME} or, unless it is confidential, {configMap: NAME}; add `key` if the object has another.
+oidc:
+  issuer: ""  # exactly as the claim `iss` spells it
+  audience: ""  # a name, or a list of names
+  principalClaim: sub
+  groupsClaim: groups  # empty: tokens have no groups
+  prefix: "oidc:"  # of its principals and groups, as in User:oidc:alice
+  keysUrl: ""  # by default the provider's discovery document says where its keys are
+  keys: {}  # or a file with them, key `keys.json`
+  ca: {}  # a file with the authorities of the provider's certificate, key `ca.crt`; by default the system's
+  bearerToken: {}  # a file with a token with which the nodes ask for the keys, key `token`
+  moreIssuers: []  # each with the nine values above, of which issuer, audience and prefix are required
+  keysRefreshMs: null  # by default five minutes
+  scopes: ""  # that the console and `jangada login` ask for; by default openid
+  cliClientId: ""  # the public client of `jangada login`
+  console:
+    clientId: ""  # with it the console signs people in at the provider
+    clientSecret: {}  # a file, key `client-secret`, unless the client is a public one
+    url: ""  # where browsers reach the console, if a proxy stands before it
+  # Trusts the service accounts of this Kubernetes cluster, with or without the issuers above.
+  serviceAccounts:
+    enabled: false
+    issuer: ""  # by default https://kubernetes.default.svc.cluster.local, with clusterDomain
+    audience: jangada  # that a pod names when it mounts a token
+    prefix: "k8s:"
+
 # A new pod joins, and a pod with an empty volume is refilled, without a command.
 admitNewNodes: true
 replaceLostDisks: true

@@ -20,6 +20,10 @@ def pod_template(values: dict) -> support.Manifest:
     return render(values)["StatefulSet", "jangada"]["spec"]["template"]
 
 
+def with_oidc(**changes: object) -> dict:
+    return {**EVERYTHING, "oidc": support.OIDC | changes}
+
+
 class RenderTest(unittest.TestCase):
     def test_the_chart_passes_helm_lint(self) -> None:
         for values in [{}, *VARIANTS]:
@@ -57,6 +61,16 @@ class RenderTest(unittest.TestCase):
                 ({**EVERYTHING, "prometheusRule": {"enabled": True, "disabled": ["Typo"]}}, "no alert Typo"),
                 ({**OPEN, "config": {"cluster.seed_nodes": "1@a:1"}}, "sets cluster.seed_nodes itself"),
                 ({**OPEN, "firstUser": {"passwordSecret": "admin"}}, "needs a closed cluster"),
+                ({**OPEN, "oidc": {"serviceAccounts": {"enabled": True}}}, "oidc needs a closed cluster"),
+                (with_oidc(issuer=""), "oidc.audience needs oidc.issuer"),
+                (with_oidc(audience=[]), "Set oidc.audience"),
+                (with_oidc(prefix="staff"), "prefix"),
+                (with_oidc(prefix="k8s:"), "two issuers have the prefix k8s:"),
+                (with_oidc(moreIssuers=[{"issuer": "https://example.com", "audience": "a"}]), "prefix"),
+                (with_oidc(ca={"secret": "a", "configMap": "b"}), "oidc/ca"),
+                (with_oidc(bearerToken={"configMap": "open"}), "configMap"),
+                (with_oidc(console={"url": "https://example.com"}), "Set oidc.console.clientId"),
+                ({**EVERYTHING, "config": {"oidc": {"issuer": "https://example.com"}}}, "remove it from config"),
                 ({**OPEN, "external": {"type": "NodePort"}}, "Set external.host"),
                 ({**OPEN, "external": {"type": "LoadBalancer", "host": "example.com"}}, "put {pod} into")]:
             with self.subTest(values), self.assertRaisesRegex(AssertionError, "(?s)exit 1.*" + re.escape(sentence)):

@@ -40,7 +40,18 @@ DIGEST = "sha256:" + "0123456789abcdef" * 4
 APPLICATIONS = [{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]
 FAST_MACHINES = {"requiredDuringSchedulingIgnoredDuringExecution": {
     "nodeSelectorTerms": [{"matchExpressions": [{"key": "nvme", "operator": "Exists"}]}]}}
+OIDC: dict[str, Any] = {
+    "issuer": "https://login.example.com/realms/shop", "audience": ["jangada", "api://jangada"],
+    "principalClaim": "preferred_username", "groupsClaim": "realm_access.roles", "prefix": "staff:",
+    "keysUrl": "https://keycloak.login/certs", "ca": {"configMap": "company", "key": "root.pem"},
+    "bearerToken": {"secret": "asker"}, "keysRefreshMs": 86400000, "scopes": "openid profile", "cliClientId": "0123",
+    "console": {"clientId": "console", "clientSecret": {"secret": "console"}, "url": "https://log.example.com/"},
+    "moreIssuers": [{"issuer": "https://partner.example.com", "audience": "logs", "prefix": "partner:",
+                     "groupsClaim": "", "keys": {"configMap": "partner"}}],
+    "serviceAccounts": {"enabled": True},
+}
 EVERYTHING = RELEASED_VALUES | {
+    "oidc": OIDC,
     "image": {"pullSecrets": ["registry"], "digest": DIGEST},
     "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}, "clientCertificateSecret": "scraper"},
     "prometheusRule": {"enabled": True, "labels": {"release": "prometheus"}},
@@ -59,7 +70,8 @@ def main() -> None:
         run("ip", "link", "set", "lo", "up")
         unittest.main()
     with tempfile.TemporaryDirectory(prefix="jangada-") as home:
-        kept = {name: os.environ[name] for name in ("PATH", "PYTHONPATH", "JANGADA_IMAGE_FILE") if name in os.environ}
+        kept = {name: os.environ[name] for name in ("PATH", "PYTHONPATH", "JANGADA_BIN", "JANGADA_IMAGE_FILE")
+                if name in os.environ}
         os.chmod(home, 0o755)
         isolated = ["unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc"]
         sys.exit(subprocess.run(

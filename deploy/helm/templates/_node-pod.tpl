@@ -19,6 +19,7 @@
 {{- $host := printf "$(POD_NAME).%s" (include "jangada.podDomain" .) -}}
 {{- $ports := include "jangada.ports" . | fromYaml -}}
 {{- $options := include "jangada.options" . | fromYaml -}}
+{{- $oidcFiles := (include "jangada.oidc" . | fromYaml).sources -}}
 {{- $scheme := include "jangada.usesTls" (list . "http") | empty | ternary "HTTP" "HTTPS" -}}
 {{- /* The kubelet has no certificate to show, so the server's own check asks then. */ -}}
 {{- $byCommand := eq (get $options "tls.http_client_certificates" | toString | trim | lower) "required" -}}
@@ -141,6 +142,9 @@ spec:
         {{- if .Values.console.passwordSecret }}
         - {name: console, mountPath: /etc/jangada-console, readOnly: true}
         {{- end }}
+        {{- if $oidcFiles }}
+        - {name: oidc, mountPath: /etc/jangada-oidc, readOnly: true}
+        {{- end }}
         {{- if .Values.rack.lookupImage }}
         - {name: zone, mountPath: /run/jangada, readOnly: true}
         {{- end }}
@@ -154,6 +158,13 @@ spec:
     {{- with .Values.console.passwordSecret }}
     - name: console
       secret: {secretName: {{ quote . }}, defaultMode: 288}
+    {{- end }}
+    {{- with $oidcFiles }}
+    - name: oidc
+      projected:
+        defaultMode: 288
+        sources:
+          {{- toYaml . | nindent 10 }}
     {{- end }}
     {{- if .Values.rack.lookupImage }}
     - name: zone

@@ -66,6 +66,9 @@
 {{- if .Values.console.passwordSecret -}}
 {{- $_ := set $options "console.password_file" "/etc/jangada-console/password" -}}
 {{- end -}}
+{{- range $key, $value := (include "jangada.oidc" . | fromYaml).options -}}
+{{- $_ := set $options $key $value -}}
+{{- end -}}
 {{- range $key, $value := include "jangada.config" . | fromYaml -}}
 {{- $_ := set $options $key $value -}}
 {{- end -}}

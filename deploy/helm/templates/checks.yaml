@@ -41,3 +41,4 @@
 {{- if and (.Values.prometheusRule).enabled (not .Values.serviceMonitor.enabled) -}}
 {{- fail "The rules of prometheusRule ask for the labels that the chart's ServiceMonitor gives: set serviceMonitor.enabled=true." -}}
 {{- end -}}
+{{- include "jangada.checkOidc" . -}}
