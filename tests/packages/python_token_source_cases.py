@@ -166,6 +166,16 @@ class SourceTest(unittest.TestCase):
             tokens.confirm(token := tokens.get("node", WAIT), 1000)
             self.assertAlmostEqual(token.renew_at - time.monotonic(), 500, delta=WAIT)
 
+    def test_a_running_client_gives_up_on_refused_tokens_but_waits_for_a_late_file(self) -> None:
+        self.enterContext(unittest.mock.patch.multiple(_tokens, PATIENCE_SECONDS=0, MIN_PAUSE_SECONDS=0))
+        text = self.provider.token("billing")
+        for seconds_left, expected in [(300, [True, False]), (1e-6, [True, True])]:
+            tokens = _tokens.Tokens(TokenCallback(lambda: text))
+            tokens.confirm(tokens.get("node", WAIT), seconds_left)
+            refusal = JangadaError("refused", "PERMISSION_DENIED", retriable=True)
+            self.assertEqual([tokens.judge(tokens.get("node", WAIT), "node", refusal).retriable for _ in expected],
+                             expected)
+
     def test_a_token_is_kept_through_failures_and_only_a_providers_refusal_is_final(self) -> None:
         for answer, retriable in [((404, {}), True), ((401, {"error": "invalid_client"}), False)]:
             tokens = _tokens.Tokens(Provider(self.credentials()))
