@@ -6,6 +6,8 @@
 #   --against kafka   Apache Kafka 4.4.0 from Maven Central, three nodes each, on the disk and on a memory disk;
 #                     prints one table of ratios, aims and verdicts (--against kafka --help)
 #   --only everyday   in place of that table, one of the loads that services bring: small requests, many clients, Java
+#     --tls           with TLS and SCRAM on both systems, between nodes too
+#     --slow          with a round trip of 1 ms between nodes, and 2 ms for each sync
 #   --only queues     only the rows of queues: Java's share consumers in bulk, and with one record at a time
 #
 # Installs what that needs beside scripts/setup.sh (Java 17, Maven), where it is missing. Takes about 25
@@ -27,5 +29,5 @@ for word in "$@"; do
 done
 
 "$ROOT/scripts/setup.sh" --kafka
-[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server kafka_load store_bench
+[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server kafka_load store_bench slow_link slow_sync
 exec python3 "$ROOT/tests/bench/against_kafka.py" "$@"

@@ -9,6 +9,12 @@ find_package(nlohmann_json REQUIRED)
 pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka++ rdkafka)
 add_executable(kafka_load EXCLUDE_FROM_ALL kafka_load.cc kafka_topic.cc)
 target_link_libraries(kafka_load PRIVATE jangada_options jangada_base PkgConfig::RDKAFKA ${JANGADA_ALLOCATOR} CLI11::CLI11 nlohmann_json::nlohmann_json)
+# The slow link and the slow disk of scripts/bench.sh --slow.
+add_executable(slow_link EXCLUDE_FROM_ALL slow_link.cc)
+target_link_libraries(slow_link PRIVATE jangada_options Threads::Threads)
+add_library(slow_sync SHARED EXCLUDE_FROM_ALL slow_sync.cc)
+set_target_properties(slow_sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+target_link_libraries(slow_sync PRIVATE jangada_options)
 
 # The Python benchmarks are run by scripts/measure.sh and scripts/bench.sh; these test their reports.
 jangada_python_test(against_kafka_test)

@@ -10,6 +10,7 @@ import collections
 import contextlib
 import json
 import pathlib
+import re
 import shutil
 import signal
 import statistics
@@ -22,7 +23,8 @@ from collections.abc import Callable, Mapping
 from tests.bench import comparison_table, rival_kafka
 from tests.bench.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
 from tests.bench.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
-from tests.bench.everyday_loads import EverydayLoads, Rounds, take_turns
+from tests.bench.conditions import Conditions, measured_delays
+from tests.bench.everyday_loads import EverydayLoads, Rounds, SyncingLoads, take_turns
 from tests.bench.queue_loads import WORKERS, QueueLoads
 from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, free_offset
@@ -123,19 +125,25 @@ class Comparison:
         def start(name: str, programs: pathlib.Path) -> None:
             folder, logs = self.disk / name, self.options.dir
             offset = self.options.offset if name == OURS else free_offset(3)
-            system = (rival_kafka.Kafka([folder], offset, programs, logs) if name == KAFKA
-                      else rival_kafka.Jangada(folder, offset, programs, logs))
+            system = (rival_kafka.Kafka([folder], offset, programs, logs, conditions) if name == KAFKA
+                      else rival_kafka.Jangada(folder, offset, programs, logs, conditions))
             clusters.enter_context(system)
             loads = EverydayLoads(system, self.figures[name], self.options)
             loads.start({})
             for title, load in loads.steps().items():
                 steps[title][name] = load
+            if name == KAFKA and conditions.slow:
+                for title, load in SyncingLoads(system, self.figures[SYNCING], self.options).steps().items():
+                    steps[title][SYNCING] = load
 
+        conditions = Conditions(self.options.tls, self.options.slow)
+        if conditions.slow:
+            self.step("the delays", lambda: self.figures[PLAIN].update(measured_delays(self.disk)))
         with contextlib.ExitStack() as clusters:
             for name, programs in ((OURS, BIN), (RELEASED, self.options.released), (KAFKA, jars)):
                 if programs:
                     self.step(f"{name}: start", start, name, programs.resolve())
-            for title in steps:
+            for title in filter(re.compile(self.options.loads).search, steps):
                 self.in_turns(title, {name: load() for name, load in steps[title].items()})
 
     def queues(self, jars: pathlib.Path | None) -> None:
@@ -196,8 +204,16 @@ class Comparison:
         (options.dir / "figures.json").write_text(json.dumps(figures, indent=1) + "\n")
         print(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}: three nodes, 3 replicas, records of "
               f"1 KiB unless named; medians of {options.rounds} times {options.seconds:g} s.")
+        if options.tls:
+            print("Clients log in by SCRAM-SHA-512, and all connections have TLS.")
+        if options.slow:
+            print(f"A round trip between nodes takes {comparison_table.shown(figures, PLAIN, 'round trip')} ms, and a "
+                  f"sync {comparison_table.shown(figures, PLAIN, 'sync')} ms.")
         if options.only:
-            print("", comparison_table.table(figures, comparison_table.ROWS_ALONE[options.only]), "", sep="\n")
+            rows = comparison_table.ROWS_ALONE[options.only]
+            if options.tls or options.slow:
+                rows = comparison_table.rows_under(options.slow)
+            print("", comparison_table.table(figures, rows), "", sep="\n")
         else:
             print(f"The disk alone writes {comparison_table.shown(figures, PLAIN, 'disk speed')} MB/s.\n")
             rows = comparison_table.ROWS + (comparison_table.EXTRA_ROWS if options.extras else [])
@@ -231,6 +247,9 @@ def parse_options() -> argparse.Namespace:
     add("--only", choices=comparison_table.ROWS_ALONE,
         help="the rows of transactions or of queues alone; or in place of all rows those of everyday loads, with "
              "default retention")
+    add("--tls", action="store_true", help="everyday loads with TLS and SCRAM, between nodes too")
+    add("--slow", action="store_true", help="everyday loads with 1 ms between nodes, there and back, and 2 ms a sync")
+    add("--loads", default="", metavar="PATTERN", help="only the everyday loads whose titles match: 'Java|keyed'")
     add("--extras", action="store_true", help="also failover, start and idle processor")
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
@@ -241,6 +260,8 @@ def parse_options() -> argparse.Namespace:
         parser.error("--rounds, --seconds and --space-gb must be above 0")
     if (options.only and options.extras) or (options.only in ("transactions", "queues") and options.released):
         parser.error("--only does not go with --extras, and --only transactions or queues not with --released")
+    if (options.tls or options.slow or options.loads) and options.only != "everyday":
+        parser.error("--tls, --slow and --loads need --only everyday")
     if options.released and not (options.released / "jangada-server").is_file():
         parser.error(f"{options.released} has no jangada-server; give --released the folder of the programs")
     options.dir = options.dir.resolve()

@@ -74,8 +74,9 @@ class Loads:
             meanwhile: Callable[[subprocess.Popen[str]], None] = lambda _: None) -> Any:
         """What kafka_load prints. `meanwhile` is called twice a second."""
         deadline = time.monotonic() + self.options.seconds + LOAD_SECONDS
+        login = self.system.conditions.kafka_load_options(self.system.certificates)
         with subprocess.Popen([*ENDS_WITH_US, BIN / "kafka_load", command, "--bootstrap", self.system.bootstrap(),
-                               "--topic", topic, *map(str, words)],
+                               "--topic", topic, *map(str, words), *login],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
             try:
                 while time.monotonic() < deadline:

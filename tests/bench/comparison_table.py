@@ -84,12 +84,12 @@ EVERYDAY_ROWS = [
     Row("gRPC, batches of 250 KB, requests/s", "grpc-250 requests", RELEASED, more_is_better=True),
     Row("the same, processor, against our Kafka port, s/GB", "grpc-250 cpu", OURS, 1, their_figure="large cpu"),
     *against_kafka("1 KiB in batches of 128 KiB", "large", 3, 0.25),
-    *against_kafka("Java's producer as it comes", "java", 2, 0.3),
+    *against_kafka("Java's producer as it comes", "java", 2.5, 0.25),
     *against_kafka("100 bytes, 1,000 keys, idempotent", "keyed", cpu=0.4),
     *against_kafka("text of 300 bytes, lz4", "lz4"),
     *against_kafka("text of 300 bytes, zstd", "zstd"),
     *against_kafka("1,000 partitions, keyed", "many"),
-    *against_kafka("four readers from the start", "readers", cpu=0.6),
+    *against_kafka("four readers from the start", "readers"),
     *with_latency("200 records/s to a consumer", "through-200"),
     *with_latency("2,000 records/s to a consumer", "through-2000"),
     *with_latency("40 producers of 50 records/s", "slow", 0.4),
@@ -100,6 +100,18 @@ EXTRA_ROWS = [
     Row("start to the first acknowledgement, ms", "start", KAFKA, 0.1),
     Row("idle processor of all nodes with 1,000 partitions, % of a core", "idle cpu", KAFKA),
 ]
+
+
+def rows_under(slow: bool) -> list[Row]:
+    """The everyday rows with the aims for slow disks and links, or else with those for TLS."""
+    rows = []
+    for row in EVERYDAY_ROWS:
+        aimed = row.against == KAFKA and row.figure.endswith(" speed" if slow else " cpu")
+        rows.append(dataclasses.replace(row, aim=(1 if slow else 0.5) if aimed else None))
+        if slow and row.against == KAFKA and row.figure.endswith((" speed", " p99")) and "readers" not in row.figure:
+            rows.append(dataclasses.replace(row, title="the same, against Kafka that syncs", against=SYNCING,
+                                            aim=2 if aimed else None))
+    return rows
 
 
 def median(figures: Figures, system: str, figure: str) -> float | None:

@@ -52,9 +52,13 @@ def touch_free_memory(size: int) -> None:
 
 
 class EverydayLoads(Loads):
+    topic_suffix = ""
+    topic_options: Sequence[object] = ()
+
     @contextlib.contextmanager
     def topic(self, name: str, partitions: int = PARTITIONS) -> Iterator[str]:
-        self.create(name, partitions)
+        name += self.topic_suffix
+        self.create(name, partitions, *self.topic_options)
         try:
             yield name
         finally:
@@ -88,10 +92,10 @@ class EverydayLoads(Loads):
     def at_full_speed(self, figure: str, record_bytes: int, words: Sequence[object],
                       partitions: int = PARTITIONS) -> Rounds:
         def load() -> dict[str, float]:
-            report = self.run("produce", figure, "--seconds", self.options.seconds, "--record-bytes", record_bytes,
+            report = self.run("produce", topic, "--seconds", self.options.seconds, "--record-bytes", record_bytes,
                               "--records", self.most_records(record_bytes), *words)
             return {"speed": report["mb_per_s"], "units": report["acknowledged"] * record_bytes / GIGA}
-        with self.topic(figure, partitions):
+        with self.topic(figure, partitions) as topic:
             yield from self.measure(figure, load, writes_much=True)
 
     def lone_records(self) -> Rounds:
@@ -111,36 +115,37 @@ class EverydayLoads(Loads):
                                 "--stamped")
                 return {"p99": followed.result()["p99_ms"], "units": sent["acknowledged"] / 1e6}
         with self.topic(f"through-{rate}") as topic:
-            yield from self.measure(topic, load)
+            yield from self.measure(f"through-{rate}", load)
 
     def slow_producers(self) -> Rounds:
         def load() -> dict[str, float]:
-            reports = self.together(SLOW_PRODUCERS, "produce", "slow", "--seconds", self.options.seconds, "--rate", 50,
+            reports = self.together(SLOW_PRODUCERS, "produce", topic, "--seconds", self.options.seconds, "--rate", 50,
                                     "--warmup-seconds", self.options.seconds / 4)
             return {"p99": statistics.median(one["p99_ms"] for one in reports),
                     "units": sum(one["acknowledged"] for one in reports) / 1e6}
-        with self.topic("slow"):
+        with self.topic("slow") as topic:
             yield from self.measure("slow", load)
 
     def readers(self) -> Rounds:
         def load() -> dict[str, float]:
-            reports = self.together(READERS, "consume", "readers")
+            reports = self.together(READERS, "consume", topic)
             read = sum(one["bytes"] for one in reports)
             return {"speed": read / max(one["seconds"] for one in reports) / 1e6, "units": read / GIGA}
         with self.topic("readers") as topic:
             self.run("produce", topic, "--records", int(min(2, self.options.seconds / 5) * GIGA) // RECORD_BYTES)
-            yield from self.measure(topic, load)
+            yield from self.measure("readers", load)
 
     def java(self) -> Rounds:
         records = int(JAVA_RECORDS_A_SECOND * self.options.seconds)
 
         def load() -> dict[str, float]:
             printed = run_tool(self.options.jars, "org.apache.kafka.tools.ProducerPerformance", "--bootstrap-server",
-                               self.system.bootstrap(), "--topic", "java", "--num-records", str(records),
-                               "--record-size", str(RECORD_BYTES), "--throughput", "-1", flags=())
+                               self.system.bootstrap(), "--topic", topic, "--num-records", str(records),
+                               "--record-size", str(RECORD_BYTES), "--throughput", "-1",
+                               *self.system.conditions.java_options(self.system.certificates), flags=())
             rate = float(re.findall(r"([0-9.]+) records/sec", printed)[-1])
             return {"speed": rate * RECORD_BYTES / 1e6, "units": records * RECORD_BYTES / GIGA}
-        with self.topic("java"):
+        with self.topic("java") as topic:
             yield from self.measure("java", load, writes_much=True)
 
     def over_grpc(self, records: int, record_bytes: int, in_flight: int) -> Rounds:
@@ -177,3 +182,16 @@ class EverydayLoads(Loads):
             "gRPC, 16 records a batch": lambda: self.over_grpc(16, 1000, 1),
             "1,000 partitions": lambda: self.at_full_speed("many", RECORD_BYTES, ("--keys", 100_000), 1000)}
         return {"Java's producer": self.java, **steps} if self.options.jars else steps
+
+
+class SyncingLoads(EverydayLoads):
+    """For a Kafka that EverydayLoads has warmed up: its topics sync every record, as all of Jangada's do."""
+
+    topic_suffix = "-synced"
+    topic_options = ("--config", "flush.messages", 1)
+
+    def rounds(self) -> range:
+        return range(self.options.rounds)
+
+    def steps(self) -> dict[str, Callable[[], Rounds]]:
+        return {title: load for title, load in super().steps().items() if title != "readers"}

@@ -62,7 +62,8 @@ void Require(const char* call, RdKafka::Error* returned) {
 
 using Settings = std::map<std::string, std::string>;
 
-std::unique_ptr<RdKafka::Conf> ConfOf(const Settings& settings) {
+std::unique_ptr<RdKafka::Conf> ConfOf(Settings settings) {
+  settings.insert(CommonSettings().begin(), CommonSettings().end());
   std::unique_ptr<RdKafka::Conf> conf(RdKafka::Conf::create(RdKafka::Conf::CONF_GLOBAL));
   std::string error;
   for (const auto& [key, value] : settings) {
@@ -394,6 +395,7 @@ int main(int argc, char** argv) {
   const auto add = [&](const char* name, const char* about) {
     CLI::App* command = app.add_subcommand(name, about);
     command->add_option("--bootstrap", options.bootstrap, "HOST:PORT,...")->required();
+    command->add_option("--set", CommonSettings(), "KEY VALUE of librdkafka");
     command->add_option("--topic", options.topic)->required();
     return command;
   };

@@ -37,6 +37,10 @@ Client Connect(const std::string& bootstrap) {
   // Whoever begins a moment later is found a moment later.
   rd_kafka_conf_set(conf, "reconnect.backoff.ms", "20", error, sizeof error);
   rd_kafka_conf_set(conf, "reconnect.backoff.max.ms", "100", error, sizeof error);
+  for (const auto& [key, value] : CommonSettings()) {
+    CHECK(rd_kafka_conf_set(conf, key.c_str(), value.c_str(), error, sizeof error) ==
+          RD_KAFKA_CONF_OK);
+  }
   Client client(rd_kafka_new(RD_KAFKA_PRODUCER, conf, error, sizeof error));
   CHECK(client != nullptr);
   return client;
@@ -89,6 +93,11 @@ std::string Make(rd_kafka_t* client, const std::string& topic, int32_t partition
 }
 
 }  // namespace
+
+std::map<std::string, std::string>& CommonSettings() {
+  static std::map<std::string, std::string> settings;
+  return settings;
+}
 
 std::string CreateTopic(const std::string& bootstrap, const std::string& topic, int32_t partitions,
                         int32_t replicas, const std::map<std::string, std::string>& configs) {

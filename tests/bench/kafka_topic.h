@@ -6,6 +6,9 @@
 #include <string>
 #include <vector>
 
+/// Settings of librdkafka that every client gets, such as those of a login. Set before the first.
+std::map<std::string, std::string>& CommonSettings();
+
 /// Makes it and waits until every partition has a leader. Empty: done; else why not. A topic that
 /// exists is as good.
 std::string CreateTopic(const std::string& bootstrap, const std::string& topic, int32_t partitions,

@@ -12,7 +12,9 @@ import uuid
 from collections.abc import Mapping, Sequence
 from typing import Self
 
-from tests.fixture.local_cluster import ENDS_WITH_US, PORTS, ROOT, Cluster, wait_until
+from tests.bench.conditions import PASSWORD, PLAIN_CONDITIONS, USER, Conditions, SlowLinks
+from tests.fixture.closed_cluster import ClosedCluster
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, PORTS, ROOT, Cluster, wait_until
 
 TEMPLATES = ROOT / "tests" / "bench" / "kafka"
 VERSION = "4.4.0"
@@ -50,8 +52,13 @@ def run_tool(jars: pathlib.Path, main: str, *arguments: str | pathlib.Path, flag
 
 
 class Kafka:
-    def __init__(self, disks: Sequence[pathlib.Path], offset: int, jars: pathlib.Path, logs: pathlib.Path) -> None:
+    def __init__(self, disks: Sequence[pathlib.Path], offset: int, jars: pathlib.Path, logs: pathlib.Path,
+                 conditions: Conditions = PLAIN_CONDITIONS) -> None:
         """Each node has a log directory in each of `disks`, and its metadata in the first."""
+        self.conditions = conditions
+        self.certificates = disks[0] / "certificates"
+        self.replication_ports = {node: PORTS["grpc"] + node + offset for node in NODES}
+        self.links = SlowLinks()
         self.disks = disks
         self.jars = jars
         self.logs = logs
@@ -63,14 +70,20 @@ class Kafka:
         for disk in self.disks:
             disk.mkdir()
         cluster_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")  # may begin with a dash
+        user = [f"--add-scram=SCRAM-SHA-512=[name={USER},password={PASSWORD}]"] if self.conditions.tls else []
+        if self.conditions.tls:
+            subprocess.run([BIN / "jangada", "cert", "create", self.certificates,
+                            *(f"--node={node}=127.0.0.1" for node in NODES)], stdout=subprocess.DEVNULL, check=True)
         for node in NODES:
-            self._properties(node).write_text(self._settings(node))
-            self.tool("kafka.tools.StorageTool", "format", f"--cluster-id={cluster_id}", "-c", self._properties(node))
+            self._properties(node).write_text(self._settings(node) + self._listeners(node))
+            self.tool("kafka.tools.StorageTool", "format", f"--cluster-id={cluster_id}", "-c", self._properties(node),
+                      *user)
         return self
 
     def __exit__(self, *_: object) -> None:
         for node in list(self.processes):
             self.kill(node)
+        self.links.close()
         for disk in self.disks:
             shutil.rmtree(disk, ignore_errors=True)
 
@@ -80,7 +93,8 @@ class Kafka:
     def start(self) -> None:
         for node in NODES:
             with open(self.logs / f"Kafka-{node}.log", "wb") as log:
-                command = [*java(self.jars, BROKER_JVM), "kafka.Kafka", str(self._properties(node))]
+                command = [*self.conditions.within(), *java(self.jars, BROKER_JVM), "kafka.Kafka",
+                           str(self._properties(node))]
                 self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
 
     def kill(self, node: int) -> None:
@@ -92,7 +106,7 @@ class Kafka:
 
     def drop(self, topic: str) -> None:
         self.tool("org.apache.kafka.tools.TopicCommand", "--bootstrap-server", self.bootstrap(), "--delete",
-                  "--topic", topic)
+                  "--topic", topic, *self.conditions.java_options(self.certificates))
 
     def place(self, disks: Mapping[str, pathlib.Path], leaders: Mapping[str, Sequence[int]]) -> None:
         """Moves all replicas of each topic to its disk. Leaders stay where they are."""
@@ -127,13 +141,41 @@ class Kafka:
             text = text.replace("{" + word + "}", str(value))
         return text
 
+    def _listeners(self, node: int) -> str:
+        """Under conditions followers fetch at a listener of their own. These lines replace earlier ones."""
+        if self.conditions == PLAIN_CONDITIONS:
+            return ""
+        port, replication = self.ports[node - 1], self.replication_ports[node]
+        advertised = self.links.to(replication) if self.conditions.slow else replication
+        outside, inside = ("SASL_SSL", "SSL") if self.conditions.tls else ("PLAINTEXT", "PLAINTEXT")
+        lines = [f"listeners=CLIENTS://127.0.0.1:{port},NODES://127.0.0.1:{replication},"
+                 f"CONTROLLER://127.0.0.1:{self.controller_ports[node]}",
+                 f"advertised.listeners=CLIENTS://127.0.0.1:{port},NODES://127.0.0.1:{advertised}",
+                 f"listener.security.protocol.map=CLIENTS:{outside},NODES:{inside},CONTROLLER:{inside}",
+                 "inter.broker.listener.name=NODES"]
+        if self.conditions.tls:
+            own = self.certificates / f"node-{node}"
+            (own / "keystore.pem").write_text((own / "tls.key").read_text() + (own / "tls.crt").read_text())
+            lines += ["ssl.keystore.type=PEM", f"ssl.keystore.location={own}/keystore.pem", "ssl.truststore.type=PEM",
+                      f"ssl.truststore.location={own}/ca.crt", "listener.name.nodes.ssl.client.auth=required",
+                      "sasl.enabled.mechanisms=SCRAM-SHA-512", "listener.name.clients.scram-sha-512.sasl.jaas.config="
+                      "org.apache.kafka.common.security.scram.ScramLoginModule required;"]
+        return "".join(f"{line}\n" for line in lines)
+
     def tool(self, main: str, *arguments: str | pathlib.Path) -> None:
         run_tool(self.jars, main, *arguments)
 
 
 class Jangada:
-    def __init__(self, folder: pathlib.Path, offset: int, programs: pathlib.Path, logs: pathlib.Path) -> None:
-        self.cluster = Cluster(folder, offset=offset, programs=programs)
+    def __init__(self, folder: pathlib.Path, offset: int, programs: pathlib.Path, logs: pathlib.Path,
+                 conditions: Conditions = PLAIN_CONDITIONS) -> None:
+        """With TLS it chooses its own ports."""
+        self.conditions = conditions
+        self.certificates = folder / "certificates"
+        self.links = SlowLinks()
+        self.cluster = (ClosedCluster(folder, security=["security.authentication=true"]) if conditions.tls
+                        else Cluster(folder, offset=offset))
+        self.cluster.programs = programs
         self.logs = logs
         self.ports = [self.cluster.port("kafka", node) for node in NODES]
 
@@ -142,6 +184,7 @@ class Jangada:
 
     def __exit__(self, *_: object) -> None:
         self.cluster.kill(*NODES)
+        self.links.close()
         for number, node in self.cluster.members.items():
             if node.log.exists():
                 with open(self.logs / f"{self.cluster.folder.name}-{number}.log", "ab") as kept:
@@ -152,7 +195,19 @@ class Jangada:
         return self.cluster.addresses("kafka")
 
     def start(self) -> None:
-        self.cluster.start(wait=False)
+        peers = {node: self.cluster.port("peer", node) for node in NODES}
+        if self.conditions.slow:
+            peers = {node: self.links.to(port) for node, port in peers.items()}
+        seeds = "cluster.founders=" + ",".join(f"{node}@127.0.0.1:{port}" for node, port in peers.items())
+        for node, port in peers.items():
+            self.cluster.start(node, wait=False, within=self.conditions.within(),
+                               settings=[seeds, f"peer.advertised=127.0.0.1:{port}"])
+        if self.conditions.tls:
+            self.cluster.start()
+            (self.certificates / "password").write_text(PASSWORD)
+            self.cluster.run("user", "create", USER, "--new-password-file", str(self.certificates / "password"))
+            wait_until(lambda: all(USER in self.cluster.run("user", "list", node=node) for node in NODES), 60,
+                       "all nodes to know the user")
 
     def kill(self, node: int) -> None:
         self.cluster.kill(node)
