@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,6 +52,14 @@ struct CleanedMark {
   friend bool operator==(const CleanedMark&, const CleanedMark&) = default;
 };
 
+/// Appends of one group that may be under way together. Each that is given while another is
+/// unanswered begins where the last one ends, and the group has no other write between them but
+/// replacements. Once the store has refused one it refuses all later ones, so none is written that
+/// builds on what is missing. Only the store uses its field.
+struct AppendChain {
+  bool is_broken = false;
+};
+
 /// One group's part of an atomic, synced write. The steps happen in the order of the fields.
 struct GroupWrite {
   GroupId group;
@@ -92,6 +101,8 @@ struct GroupWrite {
   /// Where the log does not hold the gap's position it changes nothing. A full disk admits the
   /// write as long as it has room for it.
   std::vector<raft::Entry> replacements;
+  /// For a write of `entries` alone; null: it is in none.
+  std::shared_ptr<AppendChain> chain;
 };
 
 /// What a group's replica starts from.

@@ -7,6 +7,15 @@
 #include "base/check.h"
 
 namespace jangada::server {
+namespace {
+
+bool OnlyAppends(const storage::GroupWrite& write) {
+  return !write.entries.empty() && !write.erase && !write.joins && !write.hard_state &&
+         !write.install && !write.checkpoint && write.trim_below == 0 && !write.clear_damaged &&
+         !write.marks_damaged && !write.cleaned;
+}
+
+}  // namespace
 
 WriteQueue::WriteQueue(GroupId group, Executor& executor, storage::LogStore& store,
                        WriteBacklog& backlog, Callback<const Error&> on_error)
@@ -26,13 +35,22 @@ void WriteQueue::Push(storage::GroupWrite write, Callback<> done) {
   if (done) item.done.push_back(std::move(done));
   for (const raft::Entry& entry : item.write.entries) item.bytes += entry.size();
   backlog_.Add(item.bytes);
-  queue_.push_back(std::move(item));
+  if (queue_.size() > in_flight_ && MayMerge(queue_.back(), item)) {
+    Merge(&queue_.back(), std::move(item));
+  } else {
+    queue_.push_back(std::move(item));
+  }
   Submit();
 }
 
-void WriteQueue::Reset() {
+void WriteQueue::IgnoreWhatIsInFlight() {
   alive_ = std::make_shared<bool>(true);
-  in_flight_ = false;
+  in_flight_ = 0;
+  chain_ = nullptr;
+}
+
+void WriteQueue::Reset() {
+  IgnoreWhatIsInFlight();
   failed_ = false;
   Forget(std::exchange(queue_, {}));
   RunIfIdle();
@@ -64,9 +82,7 @@ bool WriteQueue::MayMerge(const Item& first, const Item& second) {
   if (a.checkpoint || a.trim_below != 0 || a.clear_damaged) return false;
   if (b.erase || b.install || b.checkpoint || b.trim_below != 0 || b.clear_damaged) return false;
   if (b.cleaned) return false;
-  size_t bytes = 0;
-  for (const raft::Entry& entry : a.entries) bytes += entry.size();
-  return bytes < kMaxMergedBytes;
+  return first.bytes < kMaxMergedBytes;
 }
 
 void WriteQueue::Merge(Item* first, Item second) {
@@ -83,22 +99,29 @@ void WriteQueue::Merge(Item* first, Item second) {
   first->bytes += second.bytes;
 }
 
+bool WriteQueue::MaySubmit(const storage::GroupWrite& next) const {
+  if (in_flight_ == 0) return true;
+  const storage::GroupWrite& last = queue_[in_flight_ - 1].write;
+  return in_flight_ < kMaxInFlight && last.chain && OnlyAppends(next) &&
+         next.entries.front().first_index() == last.entries.back().index + 1;
+}
+
 void WriteQueue::Submit() {
-  if (in_flight_ || failed_ || queue_.empty()) return;
-  while (queue_.size() > 1 && MayMerge(queue_[0], queue_[1])) {
-    Merge(&queue_[0], std::move(queue_[1]));
-    queue_[1] = std::move(queue_[0]);
-    queue_.pop_front();
+  while (!failed_ && in_flight_ < queue_.size() && MaySubmit(queue_[in_flight_].write)) {
+    storage::GroupWrite& write = queue_[in_flight_++].write;
+    if (OnlyAppends(write)) {
+      if (!chain_) chain_ = std::make_shared<storage::AppendChain>();
+      write.chain = chain_;
+    }
+    store_.Persist(write, executor_,
+                   [this, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
+                     if (!alive.expired()) OnDone(status);
+                   });
   }
-  in_flight_ = true;
-  store_.Persist(queue_.front().write, executor_,
-                 [this, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
-                   if (!alive.expired()) OnDone(status);
-                 });
 }
 
 void WriteQueue::OnDone(const Status& status) {
-  in_flight_ = false;
+  if (!status.ok()) IgnoreWhatIsInFlight();  // the store refuses that, too
   if (!status.ok() && status.error().code == ErrorCode::kDiskFull) {
     // Only an erasure builds on nothing that went before.
     CompactQueue<Item> dropped;
@@ -116,6 +139,7 @@ void WriteQueue::OnDone(const Status& status) {
   }
   Item item = std::move(queue_.front());
   queue_.pop_front();
+  --in_flight_;
   backlog_.Take(item.bytes);
   Submit();  // first: the next write waits for nobody
   const std::weak_ptr<bool> alive = alive_;

@@ -1,6 +1,7 @@
-// WriteQueue: the writes of one group on their way to the store, in order. One is in flight at a
-// time and what gathers behind it leaves as one, so that nothing is written that builds on a write
-// which the store refused. On the group's shard.
+// WriteQueue: the writes of one group on their way to the store, in order. Nothing is written that
+// builds on a write which the store refused. Appends that continue each other leave at once, as a
+// chain, so that a busy group takes part in every sync. Any other write is in flight alone, and
+// what gathers behind it leaves as one. On the group's shard.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +44,7 @@ class WriteQueue {
   /// Forgets what was not answered: none of its callbacks run any more.
   void Reset();
 
-  bool idle() const { return queue_.empty() && !in_flight_; }
+  bool idle() const { return queue_.empty(); }
   /// Runs `done` once nothing is queued or in flight.
   void WhenIdle(Callback<> done);
   bool failed() const { return failed_; }
@@ -56,11 +57,14 @@ class WriteQueue {
   };
 
   static constexpr size_t kMaxMergedBytes = 2 << 20;
+  static constexpr size_t kMaxInFlight = 64;
 
   static bool MayMerge(const Item& first, const Item& second);
   static void Merge(Item* first, Item second);
   void Forget(CompactQueue<Item> items);
+  bool MaySubmit(const storage::GroupWrite& next) const;
   void Submit();
+  void IgnoreWhatIsInFlight();
   void OnDone(const Status& status);
   void RunIfIdle();
 
@@ -71,13 +75,14 @@ class WriteQueue {
   WriteBacklog& backlog_;
   Callback<const Error&> on_error_;
 
-  // 1. The front of queue_ is what is in flight.
+  // 1. The first in_flight_ of queue_ are in flight.
   // 2. failed_ implies that nothing is in flight.
   CompactQueue<Item> queue_;
-  bool in_flight_ = false;
+  size_t in_flight_ = 0;
+  std::shared_ptr<storage::AppendChain> chain_;  // null until the first append
   bool failed_ = false;
   std::vector<Callback<>> when_idle_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // a new one with each Reset
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // of what is in flight
 };
 
 }  // namespace jangada::server

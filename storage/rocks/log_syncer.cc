@@ -14,20 +14,8 @@ namespace {
 
 /// So much more than a write needs is asked of the disk, for those that follow it.
 constexpr size_t kSpareBytes = 2 << 20;
-/// A smaller write may stay in its rows, which have no use for the CRC.
-constexpr size_t kChecksumEarlyBytes = 4 << 10;
 /// See GroupLog::bulk_until_us.
 constexpr int64_t kBulkUs = 1'000'000;
-
-size_t RecordBytes(const GroupWrite& write) {
-  size_t bytes = 0;
-  for (const std::vector<raft::Entry>* entries : {&write.entries, &write.replacements}) {
-    for (const raft::Entry& entry : *entries) {
-      if (HoldsProducedRecords(entry)) bytes += entry.size();
-    }
-  }
-  return bytes;
-}
 
 }  // namespace
 
@@ -45,45 +33,8 @@ LogSyncer::LogSyncer(const Context& context, Groups groups, const std::vector<Gr
   SealSegments();
 }
 
-void LogSyncer::Submit(GroupWrite write, Executor& reply_to, Callback<Status> done) {
-  const size_t bytes = RecordBytes(write);
-  // On the caller's thread: there are many of those, and one writer.
-  for (raft::Entry& entry : write.entries) {
-    const bool is_missing = entry.payload_crc == 0 && bytes >= kChecksumEarlyBytes;
-    if (is_missing) entry.payload_crc = Crc32c(entry.payload.view());
-  }
-  Enqueue(Write{std::move(write), &reply_to, std::move(done), bytes});
-}
-
-void LogSyncer::Move(GroupWrite write, uint64_t revision, Executor& reply_to,
-                     Callback<Status> done) {
-  const size_t bytes = RecordBytes(write);
-  Enqueue(Write{.write = std::move(write),
-                .reply_to = &reply_to,
-                .done = std::move(done),
-                .bytes = bytes,
-                .moved_at_revision = revision});
-}
-
-void LogSyncer::Run(Callback<> task) { Enqueue(std::move(task)); }
-
-void LogSyncer::Enqueue(Item item) {
-  bool post = false;
-  {
-    const std::lock_guard lock(mutex_);
-    queue_.push_back(std::move(item));
-    post = !std::exchange(drain_posted_, true);
-    if (post) NoteWriting(true);  // the executor itself may hang
-  }
-  if (post) context_.executor.Post([this] { Drain(); });
-}
-
 void LogSyncer::Drain() {
-  {
-    const std::lock_guard lock(mutex_);
-    std::move(queue_.begin(), queue_.end(), std::back_inserter(pending_));
-    queue_.clear();
-  }
+  TakeFromQueue();
   RunTasks();
   NoteWriting(true);  // to ask how much space there is takes the disk, too
   TakeRound();
@@ -112,7 +63,7 @@ void LogSyncer::RunTasks() {
 void LogSyncer::TakeRound() {
   admitted_bytes_ = 0;
   size_t bytes = 0;
-  const bool only_small = TakeUpTo(small_bytes_, &bytes) && !gave_way_;
+  const bool only_small = TakeUpTo(small_bytes_, &bytes) && !gave_way_ && budget_.SmallSyncsPay();
   if (!only_small) TakeUpTo(SIZE_MAX, &bytes);
   std::erase_if(pending_, [](const Item& item) {
     const auto* write = std::get_if<Write>(&item);
@@ -157,6 +108,7 @@ const std::vector<raft::Entry>& LogSyncer::EntriesToPlace(const GroupWrite& writ
 }
 
 bool LogSyncer::Admits(const Write& write) {
+  if (write.write.chain && write.write.chain->is_broken) return false;
   const size_t bytes = write.bytes - write.placement.bytes();
   // A move frees more than it takes, so it may use the space that new records leave alone.
   if (write.moved_at_revision) {
@@ -215,6 +167,7 @@ Status LogSyncer::AddToBatch(Write* pending) {
   const GroupWrite& write = pending->write;
   if (!Admits(*pending)) {
     ++refused_writes_;
+    if (write.chain) write.chain->is_broken = true;
     return Error{ErrorCode::kDiskFull,
                  "the disk has no space for more records; free some space or shorten retention"};
   }

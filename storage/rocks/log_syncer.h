@@ -113,12 +113,16 @@ class LogSyncer {
   };
 
   void Enqueue(Item item);
+  /// Moves the queue to pending_. The appends of a chain become one write, whose records lie
+  /// together.
+  void TakeFromQueue();
   /// One round: the tasks that are next, then one sync. Looks again after each, so that what came
   /// while the disk was busy need not wait for megabytes that came before it.
   void Drain();
   void RunTasks();
   /// What one sync carries, up to the next task: small writes by themselves, and the next time also
-  /// larger ones, as they came. So neither kind waits for more than one sync of the other.
+  /// larger ones, as they came. So neither kind waits for more than one sync of the other. Where a
+  /// sync takes as long whatever it carries, each carries both.
   void TakeRound();
   /// Writes of at most `largest` bytes that no larger one of their group holds up, as many as fit a
   /// sync with the `bytes` that it has, but at least one. False: there are none.

@@ -30,6 +30,9 @@ class SyncBudget {
   /// for the slowest.
   size_t batch_bytes() const { return batch_bytes_; }
 
+  /// Whether a sync of small writes alone saves them more time than it costs the large ones.
+  bool SmallSyncsPay() const { return large_sync_us_ == 0 || large_sync_us_ > 2 * small_sync_us_; }
+
   void OnSmallAppend(int64_t now_us) { limited_until_us_ = now_us + kExpectUs; }
 
   void OnSync(size_t bytes, int64_t took_us) {
@@ -40,11 +43,9 @@ class SyncBudget {
       batch_bytes_ = std::clamp(in_time > batch_bytes_ ? batch_bytes_ + step : batch_bytes_ - step,
                                 kMinBatchBytes, kMaxBatchBytes);
     }
-    if (bytes <= min_bytes_ / 4) {
-      // Steps of a fixed ratio find the median, which a stall of the disk hardly moves.
-      const int64_t step = small_sync_us_ / kStepDivisor + 1;
-      small_sync_us_ += small_sync_us_ == 0 ? took_us : took_us > small_sync_us_ ? step : -step;
-    } else if (bytes >= bytes_ / 2 && bytes <= 2 * bytes_) {
+    const bool is_small = bytes <= min_bytes_ / 4;
+    FollowMedian(took_us, is_small ? &small_sync_us_ : &large_sync_us_);
+    if (!is_small && bytes >= bytes_ / 2 && bytes <= 2 * bytes_) {
       const size_t step = bytes_ / kStepDivisor;
       const bool was_quick = took_us < std::max(kQuickUs, kSlowdown * small_sync_us_);
       bytes_ = std::clamp(was_quick ? bytes_ + step : bytes_ - step, min_bytes_, kMaxBytes);
@@ -57,10 +58,17 @@ class SyncBudget {
   static constexpr size_t kBatchUs = 10'000;  // how long a full sync may take
   static constexpr int kStepDivisor = 8;
 
+  /// Steps of a fixed ratio find the median, which a stall of the disk hardly moves.
+  static void FollowMedian(int64_t took_us, int64_t* median_us) {
+    const int64_t step = *median_us / kStepDivisor + 1;
+    *median_us += *median_us == 0 ? took_us : took_us > *median_us ? step : -step;
+  }
+
   const size_t min_bytes_;
   size_t bytes_;
   size_t batch_bytes_ = kMinBatchBytes;
   int64_t small_sync_us_ = 0;
+  int64_t large_sync_us_ = 0;
   int64_t limited_until_us_ = 0;
 };
 

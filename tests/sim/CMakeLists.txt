@@ -37,6 +37,9 @@ foreach(seed 9072 2700058 2701031 81234750)
   set_tests_properties(sim_seed_${seed}_test PROPERTIES TIMEOUT 120)
 endforeach()
 
+# What slow disks and links cost a record, in round trips and syncs.
+jangada_test(sim_pace_test SOURCES pace_test.cc LIBS jangada_sim)
+
 # Worlds in which every copy of some entries is damaged.
 add_test(NAME sim_last_copies_test COMMAND sim --last-copies --seeds ${sim_test_seeds})
 set_tests_properties(sim_last_copies_test PROPERTIES TIMEOUT 1500)

@@ -49,6 +49,9 @@ class SimDisk {
   /// Called when a synced write begins: what the process's other threads do meanwhile.
   void SetMeanwhile(std::function<void()> meanwhile) { meanwhile_ = std::move(meanwhile); }
 
+  /// In place of the tiny sizes that each start draws.
+  void UseRealSizes() { has_real_sizes_ = true; }
+
   // ---- what is on it ----
   storage::DataFolderMeta& identity() { return identity_; }
   Table& table(Family family) { return store_.tables[static_cast<size_t>(family)]; }
@@ -177,6 +180,7 @@ class SimDisk {
   Reached& reached_;
   RowObserver* observer_ = nullptr;
   std::function<void()> meanwhile_;
+  bool has_real_sizes_ = false;
 
   /// All that the store has written.
   struct Store {

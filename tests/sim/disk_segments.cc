@@ -54,6 +54,7 @@ void SimDisk::AttachSegments(storage::RocksDb* db) {
                          .min_sync_bytes = size_t{2048} << random_.Below(8),
                          .punch_after_us = static_cast<int64_t>(random_.Below(3'000'000)),
                          .reclaim_every_us = 400'000};
+  if (has_real_sizes_) db->segment_options = {};
   if (!store_.database) return;
   store_.database->rows = store_.database->flushed;
   store_.database->unflushed.clear();

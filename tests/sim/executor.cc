@@ -83,6 +83,11 @@ void SimExecutor::HoldUntil(int64_t at_us) {
 
 void SimExecutor::Post(Callback<> task) {
   if (dead_) return;
+  if (const SimExecutor* from = world_.current();
+      from != nullptr && from != this && from->turn_us_ > 0) {
+    return world_.After(from->turn_us_,
+                        [this, task = std::move(task)]() mutable { Post(std::move(task)); });
+  }
   queue_.push_back(std::move(task));
   if (queue_.size() == 1 && world_.current() != this && !paused_) {
     Arm(world_.now_us() + latency_());
@@ -112,6 +117,7 @@ void SimExecutor::RunTurnNow() {
 void SimExecutor::TakeTurn() {
   const SimExecutor* const before = std::exchange(world_.current_, this);
   world_.Mix(number_);
+  if (turn_us_ > 0) hold_until_us_ = std::max(hold_until_us_, world_.now_us() + turn_us_);
   turns_.FireTimers(clock_.NowUs());
   const size_t tasks = std::min<size_t>(queue_.size(), Turns::kTasksPerTurn);
   for (size_t i = 0; i < tasks && !queue_.empty(); ++i) {
@@ -122,6 +128,7 @@ void SimExecutor::TakeTurn() {
   // Left-over deferred tasks ask for a turn at once, as a post does.
   if (turns_.EndTurn() && queue_.empty()) queue_.emplace_back([] {});
   world_.current_ = before;
+  spent_us_ = 0;
   if (after_turn_) after_turn_();
 }
 

@@ -78,12 +78,17 @@ class SimExecutor final : public Executor {
   void Pause(bool paused);
   /// No turn before then.
   void HoldUntil(int64_t at_us);
+  /// Each turn lasts so long: what it posts to others arrives at its end, and what comes meanwhile
+  /// waits for the next. REQUIRES: the process is not killed.
+  void SetTurnLength(int64_t us) { turn_us_ = us; }
+  /// For the rest of the present turn its clock shows the turn's end.
+  void SpendTurn() { spent_us_ = turn_us_; }
 
   void Post(Callback<> task) override;
   void Defer(Callback<> task) override { turns_.Defer(std::move(task)); }
   TimerId After(int64_t delay_us, Callback<> task) override;
   void Cancel(TimerId timer) override { turns_.timers().Cancel(timer); }
-  int64_t NowUs() const override { return clock_.NowUs(); }
+  int64_t NowUs() const override { return clock_.NowUs() + spent_us_; }
   int64_t WallNowMs() const override { return clock_.WallNowMs(); }
   bool IsCurrent() const override { return world_.current() == this; }
 
@@ -107,6 +112,8 @@ class SimExecutor final : public Executor {
   std::deque<Callback<>> queue_;
   int64_t armed_at_us_ = -1;  // the wake-up that counts; -1: none
   int64_t hold_until_us_ = 0;
+  int64_t turn_us_ = 0;
+  int64_t spent_us_ = 0;
   bool dead_ = false;
   bool paused_ = false;
 };

@@ -36,7 +36,10 @@ SimNode::SimNode(World& world, SimNetwork& network, Reached& reached, Options op
       clock_(world),
       disk_(world.Stream(0x6469736b'00 + static_cast<uint64_t>(options_.id.value())), reached) {
   ReplaceDisk();
-  disk_.SetMeanwhile([this] { RunShardsWhileSyncing(); });
+  disk_.SetMeanwhile([this] {
+    RunShardsWhileSyncing();
+    writer_->SpendTurn();
+  });
   const std::string name = "n" + std::to_string(options_.id.value()) + "/";
   for (int i = 0; i < options_.shards; ++i) {
     shards_.push_back(

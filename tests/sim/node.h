@@ -98,6 +98,12 @@ class SimNode {
 
   // ---- faults ----
   void SetDiskPace(const DiskPace& pace) { pace_ = pace; }
+  /// Each sync takes exactly so long, and a write that comes meanwhile waits for the next. For runs
+  /// without crashes.
+  void SetSyncTime(int64_t us) {
+    pace_.min_sync_us = pace_.max_sync_us = 1;
+    writer_->SetTurnLength(us);
+  }
   /// The writer does nothing for so long.
   void HangDisk(int64_t for_us);
   bool IsDiskHung() const { return world_.now_us() < hung_until_us_; }

@@ -69,7 +69,11 @@ void MemLogStore::Reload(GroupId id, Executor& reply_to, Callback<Result<GroupSt
 
 void MemLogStore::Persist(GroupWrite write, Executor& reply_to, Callback<Status> done) {
   OnDisk([this, write = std::move(write), &reply_to, done = std::move(done)]() mutable {
-    Reply(reply_to, std::move(done), Carry(write));
+    const bool is_broken = write.chain && write.chain->is_broken;
+    Status outcome = is_broken ? failed_.value_or(Error{ErrorCode::kDiskFull, "the disk was full"})
+                               : Carry(write);
+    if (write.chain && !outcome.ok()) write.chain->is_broken = true;
+    Reply(reply_to, std::move(done), std::move(outcome));
   });
 }
 

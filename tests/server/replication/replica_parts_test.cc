@@ -225,6 +225,25 @@ TEST_F(WriteQueueTest, NothingIsWrittenBehindRecordsForWhichThereIsNoRoomButAnEr
   EXPECT_EQ(errors_.size(), 1u);
 }
 
+TEST_F(WriteQueueTest, AnAppendThatFitsIsNotWrittenBehindOneThatWasRefused) {
+  Push({EntryAt(1, 1), EntryAt(2, 1)}, 1);
+  world_.RunFor(10'000);
+  store_.FailNextSync({ErrorCode::kDiskFull, "full for a moment"});
+  Push({EntryAt(2, 2)}, 2);
+  Push({EntryAt(3, 2)}, 3);  // would join the entry of term 1
+  world_.RunFor(10'000);
+  EXPECT_EQ(done_, (std::vector{1}));
+  EXPECT_EQ(errors_.size(), 1u);
+  EXPECT_EQ(LastOnDisk(), (raft::Position{2, 1}));
+
+  queue_.Reset();
+  for (int i = 2; i <= 200; ++i) Push({EntryAt(static_cast<raft::Index>(i), 2)}, i);
+  world_.RunFor(1'000'000);
+  EXPECT_EQ(done_.size(), 200u);
+  EXPECT_TRUE(std::ranges::is_sorted(done_));
+  EXPECT_EQ(LastOnDisk(), (raft::Position{200, 2}));
+}
+
 TEST_F(WriteQueueTest, OfMergedHardStatesTheNewestIsWritten) {
   Push({EntryAt(1, 1)}, 1);  // the next two wait behind it
   queue_.Push({.hard_state = raft::HardState{2, {}}}, [this] { done_.push_back(2); });

@@ -346,6 +346,23 @@ TEST(RocksFullDisk, RefusesRecordsOnlyAndTakesThemAgainWhenSpaceReturns) {
   EXPECT_EQ(*running.call().Read(GroupId(1), {2, 2}), std::vector{EntryAt(2)});
 }
 
+TEST(RocksFullDisk, AChainEndsWithItsFirstRefusal) {
+  TempFolder folder;
+  RocksOptions options = SmallOptions(folder.path());
+  options.min_free_bytes = int64_t{1} << 60;
+  RunningStore running(options);
+  ASSERT_TRUE(running.call().Append(GroupId(1), {MakeNoop(1, 1, 0), MakeNoop(2, 1, 0)}).ok());
+  const auto chain = std::make_shared<AppendChain>();
+  const auto is_written = [&](raft::Entry entry) {
+    return running.call()
+        .Persist({.group = GroupId(1), .entries = {std::move(entry)}, .chain = chain})
+        .ok();
+  };
+  EXPECT_FALSE(is_written(MakeEntries(2, 2, 2, 0).front()));
+  EXPECT_FALSE(
+      is_written(MakeNoop(3, 2, 0)));  // it needs no space, and would join the entry of term 1
+}
+
 TEST(RocksFullDisk, ProduceIsRefusedBelowTheLimit) {
   TempFolder folder;
   RocksOptions options = SmallOptions(folder.path());

@@ -90,9 +90,11 @@ class RocksLogStoreOrder : public testing::Test {
     answered_.clear();
   }
 
-  void Append(uint64_t group, raft::Index index, size_t bytes) {
+  void Append(uint64_t group, raft::Index index, size_t bytes,
+              std::shared_ptr<AppendChain> chain = nullptr) {
     GroupWrite write{GroupId(group)};
     write.entries = MakeEntries(index, index, 1, static_cast<int64_t>(index) - 1, 1, bytes);
+    write.chain = std::move(chain);
     store_->Persist(std::move(write), shard_, [this, group, index](const Status& status) {
       EXPECT_TRUE(status.ok());
       answered_.push_back(std::to_string(group) + ":" + std::to_string(index));
@@ -142,6 +144,17 @@ TEST_F(RocksLogStoreOrder, ASmallWriteWaitsForOneSyncHoweverLongLargeOnesHaveWai
   }
   Append(9, 2, 10);
   EXPECT_EQ(RunRound(), (Answers{"9:2"}));
+}
+
+TEST_F(RocksLogStoreOrder, TheAppendsOfAChainThatWaitTogetherAreOneWrite) {
+  const auto chain = std::make_shared<AppendChain>();
+  const uint64_t writes = store_->stats().writer.group_writes;
+  Append(1, 2, 10, chain);
+  Append(2, 2, 10, std::make_shared<AppendChain>());
+  Append(1, 3, 10, chain);
+  Append(1, 4, 10, chain);
+  EXPECT_EQ(RunRound(), (Answers{"1:2", "1:3", "1:4", "2:2"}));
+  EXPECT_EQ(store_->stats().writer.group_writes - writes, 2U);
 }
 
 TEST_F(RocksLogStoreOrder, ALargeWriteGivesWayToOneSyncOfSmallOnes) {

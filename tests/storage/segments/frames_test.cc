@@ -183,6 +183,18 @@ TEST(SyncBudget, IsSmallWhereSyncsAreQuickAndLargeWhereEachIsSlow) {
   EXPECT_GT(SettledBudget(5000), 2U << 20);
 }
 
+TEST(SyncBudget, SmallWritesGoAloneOnlyWhereThatIsMuchQuicker) {
+  for (const auto& [flush_us, pays] : {std::pair{200, true}, {2'000, false}}) {
+    SyncBudget budget(256 << 10);
+    EXPECT_TRUE(budget.SmallSyncsPay());
+    for (int round = 0; round < 20; ++round) {
+      budget.OnSync(1000, flush_us);
+      budget.OnSync(200'000, flush_us + 1'000);
+    }
+    EXPECT_EQ(budget.SmallSyncsPay(), pays) << flush_us;
+  }
+}
+
 TEST(SyncBudget, AFullSyncFollowsTheSpeedOfTheDisk) {
   SyncBudget budget(256 << 10);
   const auto settle = [&budget](size_t bytes_per_us) {

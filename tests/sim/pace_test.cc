@@ -1,0 +1,186 @@
+// Slow disks and links cost latency, not throughput: how many round trips and syncs a record waits
+// for, in virtual time, with the product's default options.
+#include <gtest/gtest.h>
+
+#include <list>
+
+#include "server/cluster/feature_level.h"
+#include "storage/record_batch/record_batch.h"
+#include "tests/sim/finalization.h"
+#include "tests/sim/last_copy_writer.h"
+
+namespace jangada::sim {
+namespace {
+
+// Both are long beside the turns of shards and the clients' link, which kSlackUs covers.
+constexpr int64_t kRoundTripUs = 3 * kMs;
+constexpr int64_t kSyncUs = 6 * kMs;
+constexpr int64_t kSlackUs = kMs;
+constexpr int64_t kLinkBytesPerUs = 100;  // as node_network.cc has it
+constexpr int64_t kRunUs = 600 * kMs;
+constexpr int32_t kPartitions = 9;
+
+Swarm DefaultNodes() {
+  for (uint64_t seed = 0;; ++seed) {
+    Swarm swarm = MakeSwarm(seed, /*faults=*/false);
+    if (swarm.nodes != 3 || swarm.seed_nodes != 3 || swarm.replaced != 0) continue;
+    swarm.checks_logs = false;
+    swarm.config.raft = server::Config().raft;
+    swarm.config.storage.checkpoint_bytes = server::Config().storage.checkpoint_bytes;
+    swarm.config.storage.cache_bytes = 64 << 20;
+    swarm.base = {};
+    swarm.call_jitter_us = 0;
+    swarm.weather = {.min_delay_us = kRoundTripUs / 2, .max_delay_us = kRoundTripUs / 2};
+    return swarm;
+  }
+}
+
+class PaceTest : public testing::Test, public Judge {
+ protected:
+  /// An idempotent producer that keeps some batches of one partition in flight.
+  struct Producer {
+    int32_t partition = 0;
+    size_t batch_bytes = 0;
+    int64_t longest_pause_us = 0;  // before a batch, so that they come at every moment of a sync
+    int32_t sequence = 0;
+    int64_t acknowledged = 0;
+    int64_t longest_wait_us = 0;
+
+    /// Beside one round trip, and the time that two of its batches take on the link.
+    int64_t syncs() const {
+      const int64_t travel_us =
+          kRoundTripUs + 2 * static_cast<int64_t>(batch_bytes) / kLinkBytesPerUs;
+      return (longest_wait_us - travel_us - kSlackUs + kSyncUs - 1) / kSyncUs;
+    }
+  };
+
+  void SetUp() override {
+    for (const NodeId id : cluster_.ids()) {
+      cluster_.node(id).clock().Synchronize();
+      cluster_.node(id).disk().UseRealSizes();
+      cluster_.node(id).Start();
+    }
+    FinalizeUpgrade(cluster_, Random(1));
+    ASSERT_TRUE(driver_.RunUntil(60 * kSecond, [this] {
+      return cluster_.Metadata()->feature_level == server::kNewestFeatureLevel;
+    }));
+    server::CreateTopic request;
+    request.name = "t";
+    request.partitions = kPartitions;
+    request.replication_factor = 3;
+    ASSERT_TRUE(driver_
+                    .AskAny<Uuid>([&](server::Broker& broker, auto reply) {
+                      broker.CreateTopic(request, std::move(reply));
+                    })
+                    .ok());
+    driver_.RunFor(10 * kSecond);
+    for (const NodeId id : cluster_.ids()) cluster_.node(id).SetSyncTime(kSyncUs);
+  }
+  void Fail(const std::string& checker, const std::string& what) override {
+    ADD_FAILURE() << checker << ": " << what;
+  }
+
+  NodeId LeaderOf(int32_t partition) {
+    const GroupId group = cluster_.Metadata()->FindTopic("t")->partitions.at(partition).group;
+    return cluster_.LeaderOf(group).value_or(NodeId(1));
+  }
+
+  const Producer& Start(Producer producer, int in_flight) {
+    Producer& started = producers_.emplace_back(producer);
+    for (int i = 0; i < in_flight; ++i) Send(started);
+    return started;
+  }
+  /// On all partitions but the first.
+  void StartNeighbours(const std::vector<size_t>& batch_bytes) {
+    for (int32_t i = 1; i < kPartitions; ++i) {
+      Start({.partition = i,
+             .batch_bytes = batch_bytes[i % batch_bytes.size()],
+             .longest_pause_us = kSyncUs},
+            2);
+    }
+  }
+
+  void Send(Producer& producer) {
+    storage::BatchBuilder builder;
+    Record record;
+    record.value = std::string(producer.batch_bytes, 'x');
+    record.timestamp_ms = cluster_.node(NodeId(1)).broker().DateMs();
+    builder.Add(record);
+    builder.SetProducer(1, 0, producer.sequence++);
+    const server::ProduceRequest request{.where = {"t", producer.partition},
+                                         .batch = *builder.Build()};
+    cluster_.client_network().Ask<server::ProduceResult>(
+        LeaderOf(producer.partition), 30 * kSecond,
+        [request](server::Broker& broker, auto reply) {
+          broker.Produce(request, std::move(reply));
+        },
+        [this, &producer, sent_us = world_.now_us()](const Result<server::ProduceResult>& stored) {
+          ASSERT_TRUE(stored.ok()) << stored.error().message;
+          ++producer.acknowledged;
+          producer.longest_wait_us = std::max(producer.longest_wait_us, world_.now_us() - sent_us);
+          world_.After(static_cast<int64_t>(random_.Below(producer.longest_pause_us + 1)),
+                       [this, &producer] { Send(producer); });
+        });
+  }
+
+  void Run() { driver_.RunFor(kRunUs); }
+  void ExpectAtMostTwoSyncs() const {
+    for (const Producer& one : producers_) {
+      EXPECT_GT(one.acknowledged, 0);
+      EXPECT_LE(one.syncs(), 2) << "batches of " << one.batch_bytes << " bytes wait "
+                                << one.longest_wait_us << " us";
+    }
+  }
+
+  Reached reached_;
+  World world_{1};
+  Random random_{1};
+  const Swarm swarm_ = DefaultNodes();
+  std::list<Producer> producers_;
+  Cluster cluster_{world_, swarm_, *this, reached_};
+  LastCopyWriter driver_{cluster_, Random(1)};
+};
+
+TEST_F(PaceTest, ALoneRecordWaitsForOneRoundTripAndOneSync) {
+  const Producer& lone = Start({.batch_bytes = 200}, 1);
+  Run();
+  EXPECT_GE(lone.acknowledged, kRunUs / (kRoundTripUs + kSyncUs + kSlackUs));
+  EXPECT_LE(lone.acknowledged, kRunUs / (kRoundTripUs + kSyncUs));
+  ExpectAtMostTwoSyncs();
+}
+
+TEST_F(PaceTest, FiveRequestsInFlightAreAllUnderWay) {
+  const Producer& producer = Start({.batch_bytes = 16'000}, 5);
+  Run();
+  EXPECT_GE(producer.acknowledged, 5 * (kRunUs / (kRoundTripUs + 2 * kSyncUs + kSlackUs)));
+  ExpectAtMostTwoSyncs();
+}
+
+TEST_F(PaceTest, BehindOtherPartitionsSmallBatches) {
+  StartNeighbours({200, 16'000});
+  Start({.batch_bytes = 200, .longest_pause_us = kSyncUs}, 1);
+  Run();
+  ExpectAtMostTwoSyncs();
+}
+
+TEST_F(PaceTest, BehindOtherPartitionsBatchesOfAllSizes) {
+  StartNeighbours({200, 16'000, 200, 128'000});  // no link is congested
+  Run();                                         // the store learns how long its syncs take
+  for (Producer& one : producers_) one.longest_wait_us = 0;
+  Start({.batch_bytes = 200, .longest_pause_us = kSyncUs}, 1);
+  Run();
+  ExpectAtMostTwoSyncs();
+}
+
+TEST_F(PaceTest, ASlowThirdReplicaDelaysNoAcknowledgement) {
+  const NodeId leader = LeaderOf(0);
+  const NodeId slow(leader.value() % 3 + 1);
+  cluster_.node(slow).SetSyncTime(30 * kSyncUs);
+  cluster_.network().SetWeather(leader, slow, {.min_delay_us = 50 * kMs, .max_delay_us = 50 * kMs});
+  Start({.batch_bytes = 128'000}, 5);
+  Run();
+  ExpectAtMostTwoSyncs();
+}
+
+}  // namespace
+}  // namespace jangada::sim
