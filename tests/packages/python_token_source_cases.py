@@ -183,8 +183,10 @@ class SourceTest(unittest.TestCase):
             tokens.confirm(token, 300)
             tokens.judge(token, "node", JangadaError("withdrawn", "PERMISSION_DENIED", retriable=True))
             time.sleep(_tokens.MIN_PAUSE_SECONDS)
-            with self.answering(*answer), self.assertLogs("jangada"), self.assertRaises(JangadaError) as caught:
-                tokens.get("node", WAIT)
+            with self.answering(*answer), self.assertLogs("jangada") as logs:
+                with self.assertRaises(JangadaError) as caught:
+                    tokens.get("node", WAIT)
+                wait_until(lambda: logs.output, WAIT, "a warning")
             self.assertEqual(caught.exception.retriable, retriable)
             self.assertIs(tokens.get("another node", WAIT), token)
             self.assertNotIn(token.text, repr(token))

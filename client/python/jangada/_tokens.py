@@ -200,7 +200,10 @@ class Tokens:
         self._refused_since = None
         if self.current and not self._is_closed and self._ended_at - self._warned_at > WARN_SECONDS:
             self._warned_at = self._ended_at
-            LOG.warning("the client keeps its token, since it gets no new one: %s", error)
+            # Not under the lock: a handler of the log may write through this client.
+            with contextlib.suppress(RuntimeError):
+                start_thread("warning", lambda: LOG.warning("the client keeps its token, for lack of a new one: %s",
+                                                            error))
 
     def _schedule(self, token: Token) -> None:
         life = token.lifetime
