@@ -20,8 +20,17 @@ jangada_library(jangada_console_decoder COLD
     decoder/json_writer.cc decoder/protobuf_numbers.cc decoder/protobuf_reader.cc
   PRIVATE jangada_base fmt::fmt nlohmann_json::nlohmann_json protobuf::libprotobuf PkgConfig::JANGADA_AVRO)
 
+# The parts of the sign-in through an identity provider that need no gRPC.
+jangada_library(jangada_console_sessions COLD
+  SOURCES sign_in/provider_client.cc sign_in/provider_options.cc sign_in/session_table.cc sign_in/sessions.cc sign_in/site.cc
+    sign_in/states.cc sign_in/tokens.cc
+  PUBLIC jangada_config jangada_oauth jangada_security
+  PRIVATE jangada_console_access jangada_log nlohmann_json::nlohmann_json)
+
 jangada_library(jangada_console COLD
-  SOURCES console.cc decode_api.cc decoder_process.cc json_api.cc ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
+  SOURCES console.cc decode_api.cc decoder_process.cc json_api.cc pages.cc sign_in/sign_in.cc
+    ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
   PUBLIC jangada_config
-  PRIVATE jangada_console_access jangada_grpc jangada_grpc_tls jangada_proto jangada_thread_executor jangada_log
+  PRIVATE jangada_console_access jangada_console_sessions jangada_grpc jangada_grpc_tls jangada_proto jangada_thread_executor
+    jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -38,12 +38,9 @@ std::optional<HttpAnswer> RequireLoopback(const HttpRequest& request) {
         "This port serves /healthz, /metrics and /readyz only, because http.listen is "
         "not a loopback address; set console.password_file to serve the console here.\n");
   }
-  bool direct = IsLoopbackHost(request.header("host"));
-  for (const char* name :
-       {"forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip"}) {
-    if (request.headers.contains(name)) direct = false;
+  if (IsLoopbackHost(request.header("host")) && !CameThroughProxy(request)) {
+    return AnswerAboutSession(request);
   }
-  if (direct) return AnswerAboutSession(request);
   return PlainAnswer(
       403,
       "Without a password the console answers only as localhost or 127.0.0.1, and not "
@@ -76,7 +73,7 @@ HttpAnswer AskForPassword() {
       "The console needs the password in console.password_file, with any user name.");
 }
 
-std::optional<HttpAnswer> RequireUser(const HttpRequest& request) {
+std::optional<HttpAnswer> RequireUser(const HttpRequest& request, bool with_provider) {
   if (!request.tls && !request.loopback_listener) {
     return PlainAnswer(404,
                        "Without TLS this port serves /healthz, /metrics and /readyz only; open the "
@@ -84,6 +81,7 @@ std::optional<HttpAnswer> RequireUser(const HttpRequest& request) {
   }
   if (auto answer = AnswerAboutSession(request)) return answer;
   const Credentials given = CredentialsOf(request);
+  if (with_provider && given.password.empty() && request.path != kPasswordPath) return std::nullopt;
   if (!given.password.empty() && IsUtf8(given.user) && IsUtf8(given.password)) return std::nullopt;
   return AskForLogin("Sign in as a user of the cluster; `jangada user create` makes one.");
 }
@@ -120,6 +118,28 @@ Credentials CredentialsOf(const HttpRequest& request) {
   return {decoded.substr(0, colon), decoded.substr(colon + 1)};
 }
 
+std::string_view BearerOf(const HttpRequest& request) {
+  const std::string_view header = request.header("authorization");
+  constexpr std::string_view kScheme = "Bearer ";
+  const bool is_bearer = header.size() > kScheme.size() &&
+                         strncasecmp(header.data(), kScheme.data(), kScheme.size()) == 0;
+  return is_bearer ? Trimmed(header.substr(kScheme.size())) : std::string_view();
+}
+
+bool CameThroughProxy(const HttpRequest& request) {
+  for (const char* name :
+       {"forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip"}) {
+    if (request.headers.contains(name)) return true;
+  }
+  return false;
+}
+
+HttpAnswer AskForToken(const std::string& sentence) {
+  HttpAnswer answer = PlainAnswer(401, sentence + "\n");
+  answer.headers.emplace_back(R"(WWW-Authenticate: Bearer realm="Jangada")");
+  return answer;
+}
+
 HttpAnswer AskForLogin(const std::string& sentence) {
   HttpAnswer answer = PlainAnswer(401, sentence + "\n");
   answer.headers.emplace_back(R"(WWW-Authenticate: Basic realm="Jangada", charset="UTF-8")");
@@ -130,7 +150,7 @@ std::optional<HttpAnswer> Access::Refusal(const HttpRequest& request, int64_t no
   if (request.method != "GET" && request.method != "HEAD" && IsCrossOrigin(request)) {
     return PlainAnswer(403, "Pages of other sites may not call the console's API.\n");
   }
-  if (uses_cluster_users_) return RequireUser(request);
+  if (uses_cluster_users_) return RequireUser(request, with_provider_);
   return password_.empty() ? RequireLoopback(request) : RequirePassword(request, now_us);
 }
 

@@ -10,6 +10,8 @@
 // 4. Only the console's own page, or a client that is no browser, may do more than GET and HEAD.
 // 5. A browser has no call that forgets a password, but it replaces one: /sign-out accepts only a
 //    request whose password is empty. /signed-in says whether a request carries a password.
+// 6. With an identity provider, rule 3 asks for a password only at kPasswordPath. Other requests
+//    may carry a token, a session's cookie or nothing: see sign_in.h.
 //
 // It belongs to one thread, and has no clock of its own.
 #pragma once
@@ -20,6 +22,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/log_rate_limiter.h"
@@ -36,8 +39,18 @@ struct Credentials {
 };
 Credentials CredentialsOf(const HttpRequest& request);
 
+/// What follows "Bearer " in Authorization, unchecked; empty: the request carries no token.
+std::string_view BearerOf(const HttpRequest& request);
+/// Whether it has a header that proxies add.
+bool CameThroughProxy(const HttpRequest& request);
+
 /// Makes a browser ask for a user and a password.
 HttpAnswer AskForLogin(const std::string& sentence);
+/// Refuses a token or a session. A browser asks for nothing.
+HttpAnswer AskForToken(const std::string& sentence);
+
+/// It lies beside the page, so a browser sends the password with all of the page's requests.
+inline constexpr char kPasswordPath[] = "/sign-in-with-password";
 
 class Access {
  public:
@@ -50,8 +63,11 @@ class Access {
 
   /// Empty: no password.
   explicit Access(std::string password) : password_(std::move(password)) {}
-  struct ClusterUsers {};
-  explicit Access(ClusterUsers) : uses_cluster_users_(true) {}
+  struct ClusterUsers {
+    bool with_provider = false;
+  };
+  explicit Access(ClusterUsers users)
+      : uses_cluster_users_(true), with_provider_(users.with_provider) {}
 
   bool uses_cluster_users() const { return uses_cluster_users_; }
 
@@ -63,6 +79,7 @@ class Access {
 
   const std::string password_;
   const bool uses_cluster_users_ = false;
+  const bool with_provider_ = false;
   int64_t window_end_us_ = 0;
   std::map<std::string, std::set<std::string>>
       wrong_passwords_;  // digests in this window, by address

@@ -18,6 +18,7 @@
 
 #include "base/cut_text.h"
 #include "base/log.h"
+#include "base/oauth.h"
 #include "base/thread_executor.h"
 #include "base/utf8.h"
 #include "jangada/v1/admin.pb.h"
@@ -169,6 +170,12 @@ class OtherNodes {
     return connection.stub;
   }
 
+  /// Whether the channel has TLS or stays on this machine. REQUIRES: Find has just returned it.
+  bool IsPrivate(int32_t id) const {
+    const Connection& connection = connections_.at(id);
+    return connection.with_tls || http::CheckUrl("http://" + connection.address).ok();
+  }
+
  private:
   struct Connection {
     std::string address;
@@ -196,6 +203,7 @@ struct PendingCall {
   };
   std::list<Rpc> rpcs;  // the last is under way; the list changes under the API's mutex
   grpc_api::TimePoint deadline = grpc_api::AfterNow(kCallUs);
+  std::string bearer;  // empty: the call logs in with `credentials`, if at all
   Credentials credentials;
   v1::LoginRequest login;
   std::optional<v1::LoginResponse> token;  // once this call has begun a login
@@ -239,6 +247,8 @@ struct JsonApi::Impl {
   Impl(const std::string& address, const GrpcTls* tls, bool with_logins)
       : logs_in(with_logins), own_node(Dial(address, tls, tls != nullptr)), other_nodes(tls) {}
 
+  void Admit(HttpRequest request, std::string bearer, Callback<HttpAnswer> done);
+
   // On `thread`.
   void Start(Calls::iterator call);
   void LogIn(Calls::iterator call);
@@ -264,7 +274,7 @@ struct JsonApi::Impl {
 };
 
 void JsonApi::Impl::Start(Calls::iterator call) {
-  if (!logs_in) return Invoke(call, "");
+  if (!logs_in || !call->bearer.empty()) return Invoke(call, call->bearer);
   call->credentials = CredentialsOf(call->http);
   const auto session = sessions.find({call->http.client, call->credentials.user});
   const bool known = session != sessions.end() && grpc_api::Now() < session->second.renew_at &&
@@ -338,6 +348,11 @@ void JsonApi::Impl::OnCluster(Calls::iterator call, const std::string& token) {
                                                               std::to_string(call->node) +
                                                               " that has started."));
   }
+  if (!call->bearer.empty() && !other_nodes.IsPrivate(call->node)) {
+    return Finish(call, ErrorAnswer(ErrorCode::kFailedPrecondition,
+                                    "A token is not sent to node " + std::to_string(call->node) +
+                                        " without TLS; open its own console."));
+  }
   call->deadline = std::min(call->deadline, grpc_api::AfterNow(kOtherNodeUs));
   Send(call, token);
 }
@@ -356,6 +371,7 @@ void JsonApi::Impl::OnResponse(Calls::iterator call, const grpc::Status& status)
   constexpr size_t kLoggedBytes = 300;
   if (call->other_node && !status.ok()) return Finish(call, ErrorOfOtherNode(call->node, status));
   const bool rejected = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
+  if (rejected && !call->bearer.empty()) return Finish(call, AskForToken(status.error_message()));
   if (rejected && logs_in && !call->token) return LogIn(call);
   HttpAnswer answer = status.ok() ? JsonAnswer(200, *call->response) : ErrorAnswer(status);
   const InConsole kind = call->rule->console;
@@ -378,6 +394,29 @@ void JsonApi::Impl::Finish(Calls::iterator call, HttpAnswer answer) {
   done(std::move(answer));
 }
 
+void JsonApi::Impl::Admit(HttpRequest request, std::string bearer, Callback<HttpAnswer> done) {
+  const RpcRule* const rule = RuleAt(request.path);
+  if (rule == nullptr) return done(UnknownMethod());
+  const Result<int32_t> node = ChosenNode(*rule, request);
+  if (!node.ok()) return done(ErrorAnswer(node.error().code, node.error().message));
+  std::unique_lock lock(mutex);
+  // An address holds no more calls than are left for the others.
+  const auto held = static_cast<size_t>(std::ranges::count_if(
+      calls, [&request](const PendingCall& one) { return one.http.client == request.client; }));
+  if (calls.size() + held >= kMaxCalls) {
+    lock.unlock();
+    return done(ErrorAnswer(ErrorCode::kThrottled,
+                            "The console has too many calls under way; try again shortly."));
+  }
+  const auto call = calls.emplace(calls.end());
+  call->rule = rule;
+  call->node = *node;
+  call->http = std::move(request);
+  call->bearer = std::move(bearer);
+  call->done = std::move(done);
+  thread->Post([this, call] { Start(call); });
+}
+
 JsonApi::JsonApi(const std::string& grpc_address, const GrpcTls* tls, bool logs_in)
     : impl_(std::make_unique<Impl>(grpc_address, tls, logs_in)) {}
 
@@ -394,27 +433,23 @@ JsonApi::~JsonApi() {
 }
 
 void JsonApi::Call(HttpRequest request, Callback<HttpAnswer> done) {
-  const RpcRule* const rule = RuleAt(request.path);
-  if (rule == nullptr) return done(UnknownMethod());
-  const Result<int32_t> node = ChosenNode(*rule, request);
-  if (!node.ok()) return done(ErrorAnswer(node.error().code, node.error().message));
-  std::unique_lock lock(impl_->mutex);
-  // An address holds no more calls than are left for the others.
-  const auto held =
-      static_cast<size_t>(std::ranges::count_if(impl_->calls, [&request](const PendingCall& one) {
-        return one.http.client == request.client;
-      }));
-  if (impl_->calls.size() + held >= kMaxCalls) {
-    lock.unlock();
-    return done(ErrorAnswer(ErrorCode::kThrottled,
-                            "The console has too many calls under way; try again shortly."));
+  impl_->Admit(std::move(request), "", std::move(done));
+}
+
+void JsonApi::CallWithToken(HttpRequest request, std::string token, Callback<HttpAnswer> done) {
+  CHECK(impl_->logs_in);
+  // gRPC ends the process over metadata that is no text.
+  if (!oauth::IsBearerToken(token)) {
+    return done(AskForToken("Send one token of at most 64 KiB after `Authorization: Bearer`."));
   }
-  const auto call = impl_->calls.emplace(impl_->calls.end());
-  call->rule = rule;
-  call->node = *node;
-  call->http = std::move(request);
-  call->done = std::move(done);
-  impl_->thread->Post([impl = impl_.get(), call] { impl->Start(call); });
+  impl_->Admit(std::move(request), std::move(token), std::move(done));
+}
+
+HttpRequest WhoAmIFor(const HttpRequest& request) {
+  return {.method = "POST",
+          .path = "/api/v1/Auth/WhoAmI",
+          .headers = request.headers,
+          .client = request.client};
 }
 
 }  // namespace jangada::server::console

@@ -4,7 +4,7 @@
 // request's user, or else of an anonymous client, and never those of the node. With the header
 // Jangada-Node, a method that concerns only the node that is asked goes to the node of that id.
 //
-// The methods belong to one thread. JSON is parsed and printed on a thread of the API's own, so a
+// The calls are for any thread. JSON is parsed and printed on a thread of the API's own, so a
 // large answer delays neither health probes nor gRPC clients.
 #pragma once
 
@@ -29,10 +29,16 @@ class JsonApi {
 
   /// Calls `done` once, from any thread.
   void Call(HttpRequest request, Callback<HttpAnswer> done);
+  /// As Call, with `token` in place of the request's password. The node judges it: 401 if it is
+  /// refused. REQUIRES: `logs_in`.
+  void CallWithToken(HttpRequest request, std::string token, Callback<HttpAnswer> done);
 
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };
+
+/// A call of Auth/WhoAmI with the address and the password of `request`.
+HttpRequest WhoAmIFor(const HttpRequest& request);
 
 }  // namespace jangada::server::console

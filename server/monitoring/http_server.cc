@@ -13,10 +13,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/error.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <cctype>
+#include <boost/beast/http/status.hpp>
 #include <chrono>
 #include <limits>
 #include <list>
@@ -27,6 +25,7 @@
 #include "base/check.h"
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "server/monitoring/http_server_parser.h"
 #include "server/monitoring/http_server_stream.h"
 #include "server/net/sockets.h"
 #include "server/net/tls_context.h"
@@ -40,7 +39,7 @@ namespace http = boost::beast::http;
 using asio::ip::tcp;
 using boost::system::error_code;
 
-using Request = http::request_parser<http::empty_body>;
+using Request = HttpHeadParser;
 
 /// Errors come back as values; nothing is thrown.
 constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
@@ -52,24 +51,6 @@ constexpr int64_t kLingerUs = 1'000'000;
 constexpr int64_t kAcceptAgainUs = 100'000;
 
 std::chrono::microseconds Micros(int64_t us) { return std::chrono::microseconds(us); }
-
-/// The path of a request target, without its query.
-std::string PathOf(const Request& request) {
-  const auto target = request.get().target();
-  return std::string(target.substr(0, target.find('?')));
-}
-
-/// What a handler is told of the request line and the headers.
-HttpRequest HeadOf(const Request& request) {
-  HttpRequest head{.method = std::string(request.get().method_string()), .path = PathOf(request)};
-  for (const auto& field : request.get()) {
-    std::string name(field.name_string());
-    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    const auto [header, first] = head.headers.try_emplace(std::move(name));
-    header->second += (first ? "" : ", ") + std::string(field.value());
-  }
-  return head;
-}
 
 }  // namespace
 
@@ -121,16 +102,17 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
   asio::awaitable<HttpAnswer> AskHandler(const std::shared_ptr<Connection>& connection,
                                          beast::flat_buffer& buffer, const Request& request);
   asio::awaitable<HttpAnswer> AskPage(const HttpPage& page, int64_t timeout_us);
+  /// `keep`: the connection goes on.
   asio::awaitable<bool> Write(const std::shared_ptr<Connection>& connection, HttpAnswer answer,
-                              const Request* request);
+                              const Request* request, bool keep);
   asio::awaitable<void> Linger(const std::shared_ptr<Connection>& connection);
   HttpAnswer NotFound(const std::string& path) const;
   void CloseAll();
 
   // Constant after construction.
   const HttpPages pages;
-  const HttpLimits limits;
   // Constant after Start.
+  HttpLimits limits;
   HttpHandler* handler = nullptr;
   bool loopback = false;
   const TlsContext* tls = nullptr;
@@ -239,7 +221,7 @@ asio::awaitable<bool> HttpServer::Impl::ServeOne(const std::shared_ptr<Connectio
     HttpAnswer answer =
         too_large ? PlainAnswer(431, "The request's header is too large.\n")
                   : PlainAnswer(400, "This is not an HTTP/1.1 request: " + error.message() + ".\n");
-    co_await Write(connection, std::move(answer), nullptr);
+    co_await Write(connection, std::move(answer), nullptr, /*keep=*/false);
     co_await Linger(connection);
     co_return false;
   }
@@ -247,8 +229,7 @@ asio::awaitable<bool> HttpServer::Impl::ServeOne(const std::shared_ptr<Connectio
   HttpAnswer answer = co_await Answer(connection, buffer, request);
   // A body that was not read must not be taken for the next request.
   const bool keep = request.keep_alive() && !connection->unread_body;
-  if (!keep) request.get().keep_alive(false);
-  const bool written = co_await Write(connection, std::move(answer), &request);
+  const bool written = co_await Write(connection, std::move(answer), &request, keep);
   if (written && keep) co_return true;
   if (written) co_await Linger(connection);
   co_return false;
@@ -320,13 +301,13 @@ asio::awaitable<HttpAnswer> HttpServer::Impl::Answer(const std::shared_ptr<Conne
   if (tls_mode == TlsMode::kRequired && !connection->stream.is_tls()) {
     co_return PlainAnswer(400, "This port requires TLS; use https:// in place of http://.\n");
   }
-  const std::string path = PathOf(request);
+  const std::string& path = request.head().path;
   const auto page = pages.find(path);
   if (page == pages.end() && handler != nullptr) {
     co_return co_await AskHandler(connection, buffer, request);
   }
-  const http::verb method = request.get().method();
-  if (method != http::verb::get && method != http::verb::head) {
+  const std::string& method = request.head().method;
+  if (method != "GET" && method != "HEAD") {
     HttpAnswer answer = PlainAnswer(405, "Only GET and HEAD are served here.\n");
     answer.headers.emplace_back("Allow: GET, HEAD");
     co_return answer;
@@ -338,7 +319,7 @@ asio::awaitable<HttpAnswer> HttpServer::Impl::Answer(const std::shared_ptr<Conne
 asio::awaitable<HttpAnswer> HttpServer::Impl::AskHandler(
     const std::shared_ptr<Connection>& connection, beast::flat_buffer& buffer,
     const Request& request) {
-  HttpRequest asked = HeadOf(request);
+  HttpRequest asked = request.head();
   asked.client = connection->client;
   asked.loopback_listener = loopback;
   asked.tls = connection->stream.is_tls();
@@ -375,9 +356,9 @@ asio::awaitable<HttpAnswer> HttpServer::Impl::AskPage(const HttpPage& page, int6
 }
 
 asio::awaitable<bool> HttpServer::Impl::Write(const std::shared_ptr<Connection>& connection,
-                                              HttpAnswer answer, const Request* request) {
-  const bool old = request != nullptr && request->get().version() == 10;
-  const bool keep = request != nullptr && request->get().keep_alive();
+                                              HttpAnswer answer, const Request* request,
+                                              bool keep) {
+  const bool old = request != nullptr && request->is_http_1_0();
   const auto reason = http::obsolete_reason(static_cast<http::status>(answer.status));
   std::string text = (old ? "HTTP/1.0 " : "HTTP/1.1 ") + std::to_string(answer.status) + " " +
                      std::string(reason) + "\r\nContent-Type: " + answer.content_type +
@@ -386,7 +367,7 @@ asio::awaitable<bool> HttpServer::Impl::Write(const std::shared_ptr<Connection>&
   text += "Content-Length: " + std::to_string(answer.body.size()) + "\r\n";
   if (keep == old) text += keep ? "Connection: keep-alive\r\n" : "Connection: close\r\n";
   text += "\r\n";
-  const bool head = request != nullptr && request->get().method() == http::verb::head;
+  const bool head = request != nullptr && request->head().method == "HEAD";
   if (!head) text += answer.body;
   ++requests;
   ExpireAfter(connection, limits.write_timeout_us);
@@ -421,6 +402,7 @@ HttpServer::~HttpServer() { Stop(); }
 void HttpServer::SetHandler(HttpHandler* handler) {
   CHECK(!impl_->thread.joinable());
   impl_->handler = handler;
+  if (handler != nullptr) impl_->limits.max_header_bytes += handler->extra_header_bytes();
 }
 
 void HttpServer::SetTls(const TlsContext* tls, TlsMode mode,

@@ -48,7 +48,8 @@ using HttpPages = std::map<std::string, HttpPage>;
 
 struct HttpRequest {
   std::string method;
-  std::string path;  // without the query
+  std::string path;        // without the query
+  std::string query = {};  // what follows the "?", still percent-encoded
   /// By lower-case name. The values of a repeated header are joined by commas.
   std::map<std::string, std::string> headers;
   std::string body;
@@ -71,6 +72,8 @@ class HttpHandler {
   virtual std::optional<HttpAnswer> Refusal(const HttpRequest& request) = 0;
   /// Serves a request that was not refused; calls `done` as an HttpPage does.
   virtual void Handle(HttpRequest request, Callback<HttpAnswer> done) = 0;
+  /// What its requests may carry beyond HttpLimits::max_header_bytes.
+  virtual size_t extra_header_bytes() const { return 0; }
 };
 
 struct HttpLimits {

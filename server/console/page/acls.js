@@ -46,7 +46,10 @@ function createAcl() {
     title: "Create an ACL",
     text: "A deny wins over every allow. A consumer needs read on its topics and on its group.",
     fields: [
-      input("User", "user", { required: true, hint: "A user's name, a certificate's, or * for everybody." }),
+      input("User", "user", {
+        required: true,
+        hint: "A user's name, a certificate's, * for everybody, or a provider's group: Group:oidc:NAME.",
+      }),
       select("Permission", "permission", choicesOf(["ALLOW", "DENY"])),
       type,
       onlyFor(type, named, input("Name", "resource_name", { required: true, hint: "* stands for all." })),
@@ -56,7 +59,7 @@ function createAcl() {
     ],
     action: "Create",
     async submit({ user, host, resource_name = CLUSTER_NAME, pattern_type = "LITERAL", ...rest }) {
-      const principal = `User:${user.trim().replace(/^User:/, "")}`;
+      const principal = /^(User|Group):/.test(user.trim()) ? user.trim() : `User:${user.trim()}`;
       const acl = { principal, host: host.trim(), resource_name: resource_name.trim(), pattern_type, ...rest };
       await call("Security/CreateAcls", { acls: [acl] });
       return `Created the ACL: ${sentenceOf(acl)}.`;

@@ -7,6 +7,12 @@ export const COMMITTED = "ISOLATION_READ_COMMITTED";
 export const UNCOMMITTED = "ISOLATION_READ_UNCOMMITTED";
 
 let isClosed = false;
+let onSessionEnd;
+
+/** `handler` gets the node's reason, once the node no longer accepts the session that an identity provider opened. */
+export function whenSessionEnds(handler) {
+  onSessionEnd = handler;
+}
 
 /** From now on every call fails without being sent. */
 export function endCalls() {
@@ -21,10 +27,10 @@ export const call = (method, request, options) => post(`api/v1/${method}`, reque
 
 /**
  * Resolves to the response, or rejects with an Error whose message is meant for the user. `node`: the id of the node
- * to ask, for the methods that concern one node.
+ * to ask, for the methods that concern one node. `isLast`: it is sent even after endCalls().
  */
-export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node } = {}) {
-  if (isClosed) throw new Error("You have signed out.");
+export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node, isLast } = {}) {
+  if (isClosed && !isLast) throw new Error("You have signed out.");
   const body = JSON.stringify(request);
   if (body.length > MAX_BODY_BYTES) throw new Error("This is too large for the console; use the command line.");
   const url = urlOf(path);
@@ -37,10 +43,12 @@ export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node } 
     throw Object.assign(new Error(`The node at ${location.host} does not answer.`), { unreachable: true });
   }
   if (response.ok) return JSON.parse(text);
+  if (!isClosed && response.headers.get("WWW-Authenticate")?.startsWith("Bearer")) onSessionEnd?.(text);
   const isJson = response.headers.get("Content-Type") === "application/json";
   const error = new Error(isJson ? JSON.parse(text).message : text);
   error.denied = isJson && response.status === 403; // the user lacks a right
   error.notFound = isJson && response.status === 404;
+  error.hasSession = response.headers.has("Jangada-Session");
   throw error;
 }
 

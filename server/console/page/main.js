@@ -4,11 +4,12 @@
 // and shows its data, and optionally what to do when status.js has news or is refused, and when the user leaves.
 
 import { accessView } from "./access.js";
-import { endCalls, urlOf } from "./api.js";
-import { badge, h, show, titleBar } from "./dom.js";
+import { endCalls, urlOf, whenSessionEnds } from "./api.js";
+import { badge, button, h, show, titleBar } from "./dom.js";
 import { plural } from "./format.js";
 import { groupView } from "./group.js";
 import { groupsView } from "./groups.js";
+import { meView } from "./me.js";
 import { nodeView } from "./node.js";
 import { fetchNodes, knowsNodesOf, otherConsoles } from "./node_list.js";
 import { nodesView } from "./nodes.js";
@@ -17,7 +18,8 @@ import { queueView } from "./queue.js";
 import { queuesView } from "./queues.js";
 import { quotasView } from "./quotas.js";
 import { poll, stopAllPolling } from "./refresh.js";
-import { isSignedIn, signOut, userName } from "./session.js";
+import { resumeView, saveView } from "./saved_view.js";
+import { currentUser, endSession, isSignedIn, signOut } from "./session.js";
 import { refreshStatus, status } from "./status.js";
 import { topicView } from "./topic.js";
 import { topicsView } from "./topics.js";
@@ -56,6 +58,8 @@ function viewAt({ section, name, tab, query }) {
       return accessView();
     case "quotas":
       return quotasView();
+    case "me":
+      return meView();
     default:
       return { content: [titleBar("No such page", "Choose a section above.")], async refresh() {} };
   }
@@ -94,26 +98,61 @@ function healthBadge() {
 }
 
 async function showUser() {
-  const [name, signedIn] = await Promise.all([userName(), isSignedIn()]);
-  show(Object.assign(document.getElementById("user"), { hidden: !name }), name);
-  Object.assign(document.getElementById("sign-out"), { hidden: !signedIn, onclick: leave });
+  const [{ name, hasToken }, signedIn] = await Promise.all([currentUser(), isSignedIn()]);
+  const link = hasToken && h("a", { href: "#/me", title: `${name} and its groups` }, name);
+  show(Object.assign(document.getElementById("user"), { hidden: !name }), link || name);
+  if (hasToken || signedIn) offerSignOut(hasToken ? leaveProvider : leave);
 }
 
-/** Ends all calls first, each of which would make the browser ask for the password, and leaves nothing on the page. */
-async function leave() {
+const offerSignOut = (onclick) => Object.assign(document.getElementById("sign-out"), { hidden: false, onclick });
+
+/** Ends all calls, each of which could make the browser ask for the password, and leaves nothing on the page. */
+function closePage() {
   stopAllPolling();
   endCalls();
   removeEventListener("hashchange", navigate);
   view.close?.();
+  document.querySelector("dialog")?.close();
   for (const element of document.querySelectorAll("header > :not(.brand), #failure, #toast")) element.remove();
   main.replaceChildren();
   main.classList.remove("stale");
+  document.title = "Jangada";
+}
+
+/** The page never goes to the provider by itself, so a sign-in that keeps failing makes no loop. */
+function showSessionEnd(reason) {
+  closePage();
+  const link = (id, path, text, kind) => h("a", { id, class: kind, href: urlOf(path), onclick: saveView }, text);
+  main.append(
+    h(
+      "div",
+      { class: "card sign-in" },
+      h("h1", { tabindex: -1 }, "Session ended"),
+      h("p", { role: "alert" }, reason),
+      link("sign-in", "sign-in", "Sign in again", "primary"),
+      link("password-sign-in", "sign-in-with-password", "Sign in with a password"),
+    ),
+  );
+  main.querySelector("h1").focus();
+}
+
+async function leaveProvider() {
+  closePage();
+  try {
+    location.assign(await endSession());
+  } catch (error) {
+    const again = button("Try again", leaveProvider);
+    main.append(titleBar("Not signed out", "", again), h("p", { class: "error" }, error.message));
+  }
+}
+
+async function leave() {
+  closePage();
   const again = h("p", {}, h("a", { href: urlOf("") }, "Sign in again"));
   const content = (await signOut())
     ? [titleBar("Signed out"), again]
     : [titleBar("Not signed out"), h("p", { class: "error" }, "This browser keeps the password until it is closed.")];
   main.replaceChildren(...content);
-  document.title = "Jangada";
 }
 
 function focusSearch(event) {
@@ -125,8 +164,14 @@ function focusSearch(event) {
 
 addEventListener("hashchange", navigate);
 addEventListener("keydown", focusSearch);
+whenSessionEnds(showSessionEnd);
+resumeView();
 navigate();
-showUser().catch(() => {}); // the polls report a node that does not answer
+const stopAskingForUser = poll(showUser, (failure) => {
+  // The other polls report a failure. A session that waits for its provider can still be ended.
+  if (!failure) stopAskingForUser();
+  else if (failure.hasSession) offerSignOut(leaveProvider);
+});
 const firstNodes = fetchNodes().catch(() => {});
 
 /** Keeps the addresses of the other nodes for the time when this one no longer answers. */

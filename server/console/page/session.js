@@ -1,16 +1,21 @@
-// Who is signed in, and signing out. The browser keeps the password and has no call to forget it, but it replaces it
-// with the next one that the server accepts: an empty one, which opens nothing (access.h).
+// Who is signed in, and signing out. The session that an identity provider opened ends at the node. A password is kept
+// by the browser, which has no call to forget it, but replaces it with the next one that the server accepts: an empty
+// one, which opens nothing (access.h).
 
-import { call, urlOf } from "./api.js";
+import { call, post, urlOf } from "./api.js";
 
 /** Whether the browser sends a password. */
 export const isSignedIn = async () => (await (await fetch(urlOf("signed-in"), { cache: "no-store" })).text()) === "yes";
 
-/** The user of the cluster; undefined for an anonymous client. */
-export async function userName() {
+/** {name, hasToken}; an anonymous client has no name. */
+export async function currentUser() {
   const { principal, authenticated_by } = await call("Auth/WhoAmI");
-  return authenticated_by === "none" ? undefined : principal.replace(/^User:/, "");
+  const name = authenticated_by === "none" ? undefined : principal.replace(/^User:/, "");
+  return { name, hasToken: authenticated_by === "token" };
 }
+
+/** Ends the session at the node. Resolves to the address that the browser visits next, which may be the provider's. */
+export const endSession = async () => (await post("end-session", {}, { isLast: true })).next;
 
 /** Resolves to whether the browser has dropped the password. */
 export async function signOut() {

@@ -1,0 +1,68 @@
+#include "server/console/sign_in/tokens.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "base/base64.h"
+#include "base/invalid.h"
+
+namespace jangada::server::console {
+namespace {
+
+using nlohmann::json;
+
+constexpr double kLongestLifetimeMs = 1e12;
+
+/// No object: the token is no signed JWT.
+json ClaimsOf(const std::string& token) {
+  if (!oauth::IsBearerToken(token) || std::ranges::count(token, '.') != 2) return {};
+  const size_t begin = token.find('.') + 1;
+  std::string payload = token.substr(begin, token.rfind('.') - begin);
+  std::ranges::replace(payload, '-', '+');
+  std::ranges::replace(payload, '_', '/');
+  return json::parse(FromBase64(payload).value_or(""), nullptr, /*allow_exceptions=*/false);
+}
+
+bool IsText(const json& value, const std::string& text) {
+  return value.is_string() && value.get_ref<const std::string&>() == text;
+}
+
+}  // namespace
+
+Result<Tokens> TokensOf(const oauth::TokenAnswer& answer, int64_t wall_now_ms) {
+  if (answer.refresh_token.size() > oauth::kMaxTokenBytes) {
+    return Invalid("the identity provider's refresh token is longer than 64 KiB");
+  }
+  for (const std::string* token : {&answer.access_token, &answer.id_token}) {
+    json claims = ClaimsOf(*token);
+    if (!claims.is_object()) continue;
+    const double expiry_ms = claims["exp"].is_number() ? claims["exp"].get<double>() * 1000 : 0;
+    const double left_ms = expiry_ms - static_cast<double>(wall_now_ms);
+    return Tokens{
+        .bearer = *token,
+        .refresh_token = answer.refresh_token,
+        .lifetime_ms = static_cast<int64_t>(std::clamp(left_ms, 0.0, kLongestLifetimeMs))};
+  }
+  return Invalid("the identity provider sent no token that is a signed JWT");
+}
+
+Status CheckIdToken(const std::string& id_token, const std::string& issuer,
+                    const std::string& client_id, const std::string& nonce) {
+  json claims = ClaimsOf(id_token);
+  if (!claims.is_object()) {
+    return Invalid("the identity provider sent no ID token that is a signed JWT of at most 64 KiB");
+  }
+  if (!IsText(claims["iss"], issuer)) return Invalid("the ID token names another issuer");
+  const json& audience = claims["aud"];
+  // A value that is no array is a range of itself alone.
+  const auto is_client = [&client_id](const json& one) { return IsText(one, client_id); };
+  if (std::none_of(audience.begin(), audience.end(), is_client)) {
+    return Invalid("the ID token was made for another client");
+  }
+  if (!IsText(claims["nonce"], nonce)) {
+    return Invalid("the ID token has the nonce of another sign-in");
+  }
+  return {};
+}
+
+}  // namespace jangada::server::console
