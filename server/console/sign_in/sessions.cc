@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/printable.h"
+#include "server/console/access.h"
 
 namespace jangada::server::console {
 namespace {
@@ -88,8 +89,9 @@ Result<std::string> Sessions::Apply(const std::string& id, Result<Tokens> tokens
     session->refresh_at_us = now_us + kRefreshAgainUs;
     session->outage = {ErrorCode::kUnavailable,
                        "Your session cannot be renewed: " + cause +
-                           ". It goes on when the identity provider is back; until then you can "
-                           "sign out, and sign in with a password."};
+                           ". It goes on when the identity provider is back. Until then, users of "
+                           "the cluster can sign in at " +
+                           kPasswordPath + "."};
     return session->outage;
   }
   if (tokens.ok() && table_.Renew(*session, *std::move(tokens), now_us)) {

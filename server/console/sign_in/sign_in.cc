@@ -1,6 +1,7 @@
 #include "server/console/sign_in/sign_in.h"
 
 #include <nlohmann/json.hpp>
+#include <string_view>
 #include <utility>
 
 #include "base/cut_text.h"
@@ -50,9 +51,11 @@ std::string TextOfAnswer(const HttpAnswer& answer, const char* field) {
   return answer.body;
 }
 
-/// Without a full stop.
+/// The node's reason, to follow a colon.
 std::string PhraseOf(const HttpAnswer& refusal) {
-  const std::string text = TextOfAnswer(refusal, "message");
+  constexpr std::string_view kOpening = "authentication failed: ";
+  std::string text = TextOfAnswer(refusal, "message");
+  if (text.starts_with(kOpening)) text.erase(0, kOpening.size());
   return text.substr(0, text.find_last_not_of(".\n") + 1);
 }
 
@@ -179,7 +182,7 @@ void SignIn::OnWhoAmI(Visit visit, Tokens tokens, const HttpAnswer& verdict) {
     const bool may_pass = verdict.status == 429 || verdict.status >= 500;
     return Refuse(std::move(visit),
                   WithAdvice({may_pass ? ErrorCode::kUnavailable : ErrorCode::kPermissionDenied,
-                              "this node does not accept the identity provider's token. " +
+                              "this node does not accept the identity provider's token: " +
                                   PhraseOf(verdict)}));
   }
   // Revoking the former tokens would, at some providers, revoke the new ones too.
@@ -258,7 +261,7 @@ void SignIn::CallWithBearer(Visit visit, const std::string& bearer, bool is_last
         thread_.Post([this, visit = std::move(visit), bearer, is_last_try, answer]() mutable {
           if (!is_last_try) return CallAsSession(std::move(visit), bearer);
           sessions_.Close(visit.session_id());
-          visit.done(AskForToken("Your session has ended, because the node refuses its token. " +
+          visit.done(AskForToken("Your session has ended, because the node refuses its token: " +
                                  PhraseOf(answer) + ". Sign in again."));
         });
       });

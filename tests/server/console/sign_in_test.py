@@ -110,7 +110,7 @@ class SignInCase(unittest.TestCase):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.provider = cls.enterClassContext(Provider(cls.folder))
         (cls.folder / "secret").write_text(SECRET + "\n")
-        settings = [f"oidc.issuer={cls.provider.issuer}", f"oidc.audience={AUDIENCE},{CLIENT}", "shards=1",
+        settings = [f"oidc.issuer={cls.provider.issuer}", f"oidc.audience={AUDIENCE};{CLIENT}", "shards=1",
                     f"oidc.console_client_id={CLIENT}", f"oidc.console_client_secret_file={cls.folder / 'secret'}"]
         cls.cluster = cls.enterClassContext(ClosedCluster(nodes=1, settings=[*settings, *cls.settings]))
         cls.tls = None if "tls.http_mode=off" in cls.settings else cls.cluster.admin.ssl_context()
@@ -155,7 +155,7 @@ class SignInCase(unittest.TestCase):
 class FlowTest(SignInCase):
     def test_a_session_has_the_rights_of_its_token_and_ends_at_sign_out(self):
         self.provider.groups["alice"] = ["makers"]
-        self.cluster.run("acl", "allow", "Group:oidc:makers", "--topic", "hers", "--operation", "create")
+        self.cluster.run("acl", "allow", "User:oidc:alice", "--topic", "hers", "--operation", "create")
         alice, base = self.visitor(), f"https://{self.cluster.address(1, 'http')}"
         first_page = alice.send("/")
         self.assertIn("<h1>Sign in</h1>", first_page.text)
@@ -324,6 +324,7 @@ class BehindAProxyTest(SignInCase):
 
     def test_a_hung_provider_delays_neither_sessions_nor_probes_nor_a_stop(self):
         self.addCleanup(self.cluster.start)
+        wait_until(lambda: self.client().send("/readyz").status == 200, PATIENCE, "the node to be ready", 0.1)
         alice, stranger = self.signed_in(), self.visitor()
         queries = [stranger.begin() | {"code": secrets.token_hex(8)} for _ in range(20)]
         self.provider.goes_on.clear()
