@@ -147,8 +147,9 @@ class SignInCase(unittest.TestCase):
         return visitor
 
     def assert_refused(self, answer, status, words):
-        [refusal] = re.findall(r'<p id="refusal"[^>]*>([^<]*)</p>', answer.text) or [f"not refused: {answer}"]
-        self.assertRegex(html.unescape(refusal), words)
+        refusal = re.search(r'<p id="refusal"[^>]*>([^<]*)</p>', answer.text)
+        self.assertTrue(refusal, f"no refusal that is only text: {answer}")
+        self.assertRegex(html.unescape(refusal[1]), words)
         self.assertEqual((answer.status, answer.headers["Set-Cookie"]), (status, None))
 
 
