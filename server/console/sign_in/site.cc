@@ -83,10 +83,9 @@ std::string ParameterOf(const HttpRequest& request, std::string_view name) {
   std::string text;
   for (size_t i = 0; i < encoded.size(); ++i) {
     const std::string_view hex = encoded.substr(i + 1, 2);
-    const char* const end = hex.data() + hex.size();
     uint8_t byte = 0;
     if (encoded[i] == '%' && hex.size() == 2 &&
-        std::from_chars(hex.data(), end, byte, 16).ptr == end) {
+        std::from_chars(hex.begin(), hex.end(), byte, 16).ptr == hex.end()) {
       text += static_cast<char>(byte);
       i += 2;
     } else {

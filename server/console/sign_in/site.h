@@ -2,6 +2,7 @@
 // the parts of URLs that a sign-in needs. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,7 +15,7 @@ namespace jangada::server::console {
 
 class Site {
  public:
-  enum class Cookie {
+  enum class Cookie : uint8_t {
     kBrowser,  // a secret that ties a `state` to the browser
     kSession,
   };

@@ -49,8 +49,8 @@ Status SignInStates::Redeem(std::string_view state, std::string_view browser, in
   }
   uint64_t number = 0;
   int64_t expires_us = 0;
-  const char* const separator = std::from_chars(state.data(), state.data() + dot, number).ptr;
-  std::from_chars(separator + 1, state.data() + dot, expires_us);
+  const char* const separator = std::from_chars(state.begin(), state.end(), number).ptr;
+  std::from_chars(separator + 1, state.end(), expires_us);
   if (now_us >= expires_us || number < first_) {
     return Invalid("This sign-in took more than 15 minutes. Sign in again.");
   }
