@@ -17,10 +17,12 @@ jangada_library(jangada_client
     producer/partitioner.cc producer/producer.cc producer/producer_impl.cc
     queues/delivery_ledger.cc queues/queue_worker.cc queues/worker_session.cc
     routing/metadata.cc routing/node_ring.cc rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
-    transactions/open_transaction.cc transactions/transactional_producer.cc
+    tokens/denial_watch.cc tokens/token_fetcher.cc tokens/token_keeper.cc tokens/token_lifetime.cc tokens/token_options.cc
+    tokens/token_source.cc transactions/open_transaction.cc transactions/transactional_producer.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
-  PRIVATE jangada_proto jangada_thread_executor jangada_x509 OpenSSL::SSL PkgConfig::JANGADA_CODECS)
+  PRIVATE jangada_oauth jangada_proto jangada_thread_executor jangada_x509 nlohmann_json::nlohmann_json OpenSSL::SSL
+    PkgConfig::JANGADA_CODECS)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
@@ -49,21 +51,22 @@ jangada_library(jangada_cli COLD
     cli/commands/compact_command.cc cli/commands/config_command.cc cli/commands/consume_row.cc cli/commands/erase_command.cc
     cli/commands/erasing_changes.cc
     cli/commands/group_command.cc cli/commands/join_command.cc cli/commands/listen_command.cc cli/commands/node_command.cc
-    cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/profile_command.cc
+    cli/commands/login_command.cc cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/profile_command.cc
     cli/commands/quota_command.cc cli/commands/recover_command.cc cli/commands/scrub_command.cc
     cli/commands/topic_alter_command.cc cli/commands/topic_command.cc cli/commands/transaction_command.cc
     cli/commands/trash_command.cc cli/commands/user_clean_command.cc cli/commands/user_command.cc
     cli/commands/wait_command.cc cli/commands/whoami_command.cc
     cli/context.cc cli/input/acl_arguments.cc cli/input/retention.cc cli/input/setting_units.cc cli/input/start_position.cc
+    cli/login/cluster_binding.cc cli/login/device_flow.cc cli/login/pkce.cc cli/login/session.cc cli/login/session_store.cc
     cli/machine/config_file.cc cli/machine/local_node.cc cli/machine/system.cc cli/output/compaction_report.cc
     cli/output/exit_code.cc cli/output/group_json.cc cli/output/maintenance_json.cc cli/output/partition_report.cc
     cli/output/partition_table.cc cli/output/security_json.cc cli/output/sentences.cc cli/output/table.cc
     cli/output/transaction_json.cc cli/parser/arguments.cc cli/parser/command.cc cli/parser/completion.cc cli/parser/help.cc
     cli/parser/manual.cc cli/parser/suggest.cc cli/parser/values.cc cli/recover/recover_act.cc cli/recover/recover_check.cc
     cli/recover/recover_file.cc cli/recover/recover_group.cc cli/recover/recover_losses.cc cli/recover/recover_plan.cc cli/settings/password.cc
-    cli/settings/profile.cc cli/settings/security_settings.cc cli/status/catch_up_watch.cc
+    cli/settings/profile.cc cli/settings/security_settings.cc cli/settings/token_settings.cc cli/status/catch_up_watch.cc
   PUBLIC jangada_client
-  PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
+  PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_oauth jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
 add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc
   cli/commands/queue_command.cc cli/commands/queue_order_command.cc cli/commands/queue_waiting.cc cli/output/queue_report.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)

@@ -1,13 +1,14 @@
 // A client's beginning and end, and the health check. Its other calls are in admin/.
 #include "jangada/client.h"
 
-#include <cstdio>
 #include <utility>
 
 #include "base/host_port.h"
-#include "base/printable.h"
 #include "client/core.h"
+#include "client/tokens/token_options.h"
+#include "client/tokens/token_source.h"
 #include "client/waits.h"
+#include "client/warning.h"
 
 namespace jangada::client {
 namespace {
@@ -29,10 +30,7 @@ Status Core::RunOnLoop(Callback<> task) {
   return Error{ErrorCode::kShuttingDown, "the client is closed"};
 }
 
-void Core::Warn(const std::string& sentence) const {
-  if (options.on_warning) return options.on_warning(sentence);
-  std::fputs(("jangada: warning: " + Printable(sentence) + "\n").c_str(), stderr);
-}
+void Core::Warn(const std::string& sentence) const { GiveWarning(options, sentence); }
 
 Client::Client(std::unique_ptr<Core> core) : core_(std::move(core)) {}
 
@@ -49,6 +47,10 @@ Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
     TRY(CheckAddress(address));
   }
   TRY(Check(options));
+  if (HasTokenSource(options.security)) {
+    TRY_ASSIGN(options.security.tls, TokensNeedTls(options.security, options.bootstrap));
+    TRY(CheckTokenFiles(options.security));
+  }
   TRY_ASSIGN(TlsSettings tls, LoadTlsSettings(options.security));
   auto core = std::make_unique<Core>(std::move(options), std::move(tls));
   return std::unique_ptr<Client>(new Client(std::move(core)));

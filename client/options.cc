@@ -4,6 +4,7 @@
 
 #include "base/utf8.h"
 #include "client/producer/partition_queue.h"
+#include "client/tokens/token_options.h"
 #include "client/waits.h"
 
 namespace jangada::client {
@@ -44,7 +45,7 @@ Status CheckSecurity(const SecurityOptions& options) {
   if (options.cert_file.empty() && !options.key_file.empty()) {
     return Error{ErrorCode::kInvalidArgument, "a key is given without its certificate; give both"};
   }
-  return {};
+  return CheckTokenOptions(options);
 }
 
 /// It travels as metadata of gRPC, which takes no other characters.

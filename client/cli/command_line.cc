@@ -19,6 +19,7 @@
 #include "client/cli/parser/suggest.h"
 #include "client/cli/settings/environment.h"
 #include "client/cli/settings/security_settings.h"
+#include "client/cli/settings/token_settings.h"
 #include "client/cli/stop_signal.h"
 
 namespace jangada::client {
@@ -94,7 +95,8 @@ class Run {
     return printed.ok() ? kExitDone : Fail(printed.error(), "");
   }
 
-  /// A command that may not dial at all must not stop for a password that it was not given.
+  /// All but the source of tokens. A command that may not dial at all must not stop for a password
+  /// that it was not given.
   Result<SecurityOptions> Credentials(Connection* connection, bool needed) const {
     TRY_ASSIGN(connection->security,
                ChooseSecurity(globals_.security, *connection, FromEnvironment));
@@ -105,6 +107,27 @@ class Run {
     return options;
   }
 
+  Result<SecurityOptions> CredentialsFor(const Command& command, bool dials, int64_t timeout_ms,
+                                         Connection* connection) const {
+    const bool is_named = command.local && NamesIdentity(globals_.security);
+    TRY_ASSIGN(SecurityOptions options, Credentials(connection, dials || is_named));
+    if (command.anonymous) {
+      options.tls = options.tls.has_value() || options.user.empty() ? options.tls : true;
+      options.user = options.password = "";
+    } else if (dials) {
+      TRY(AddTokenSource(*connection, timeout_ms, /*may_block=*/true, &options));
+      if (!globals_.security.oidc_client_id.empty() && !NamesIdentity(connection->security) &&
+          !options.token_callback) {
+        return Invalid(
+            "--oidc-client-id needs --oidc-client-secret-file, or `jangada login` first");
+      }
+    } else if (command.local) {
+      const Status added = AddNamedTokenSource(connection->security, is_named, &options);
+      if (is_named) TRY(added);
+    }
+    return options;
+  }
+
   int Execute(const Command& command, const std::string& path) {
     Connection connection{.bootstrap = {"127.0.0.1:7092"}};
     if (!command.local) {
@@ -112,18 +135,18 @@ class Run {
       if (!chosen.ok()) return Fail(chosen.error(), "");
       connection = *std::move(chosen);
     }
-    const bool dials = !command.local && !path.starts_with("profile");
-    const bool user_named = command.local && !globals_.security.user.empty();
-    const auto security = Credentials(&connection, dials || user_named);
-    if (!security.ok()) return Fail(security.error(), "");
+    const bool dials = !command.local && !command.anonymous && !path.starts_with("profile");
+    const bool given = globals_.timeout.ms > 0;
+    const int64_t timeout_ms =
+        given ? globals_.timeout.ms : connection.timeout_ms.value_or(kUsualCallTimeoutMs);
+    const auto security = CredentialsFor(command, dials, timeout_ms, &connection);
+    if (!security.ok()) return Fail(WithWayToNode(security.error(), connection), "");
     auto client = Client::Make({.bootstrap = connection.bootstrap,
                                 .security = dials ? *security : SecurityOptions(),
                                 .client_id = globals_.client_id});
     if (!client.ok()) return Fail(client.error(), "");
-    const bool given = globals_.timeout.ms > 0;
     const Context context{.client = **client,
-                          .timeout_ms = given ? globals_.timeout.ms
-                                              : connection.timeout_ms.value_or(kUsualCallTimeoutMs),
+                          .timeout_ms = timeout_ms,
                           .timeout_given = given || connection.timeout_ms.has_value(),
                           .assume_yes = globals_.yes,
                           .output = OutputFor(globals_.output == "json"),
@@ -194,8 +217,11 @@ class Run {
     }
     auto connection = ChooseConnection({globals_.bootstrap, globals_.profile}, FromEnvironment);
     if (!connection.ok()) return names;
-    const auto security = Credentials(&*connection, /*needed=*/false);
-    if (!security.ok()) return names;
+    auto security = Credentials(&*connection, /*needed=*/false);
+    if (!security.ok() ||
+        !AddTokenSource(*connection, kCompletionTimeoutMs, /*may_block=*/false, &*security).ok()) {
+      return names;
+    }
     const auto client = Client::Make({.bootstrap = connection->bootstrap, .security = *security});
     if (!client.ok()) return names;
     if (kind == Completion::kTopics) return TopicNames(**client, kCompletionTimeoutMs);

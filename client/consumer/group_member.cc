@@ -20,6 +20,7 @@ using Phase = Membership::Phase;
 using std::chrono::milliseconds;
 
 constexpr int64_t kHeartbeatMs = 500;
+static_assert(kHeartbeatMs / 2 <= CallToken::kCheckEveryMs);
 /// A node that answers no heartbeat for so long hangs. Less where the session is short, so that
 /// another node is reached within it.
 constexpr int64_t kSilenceMs = 3'000;
@@ -202,11 +203,9 @@ class GroupMember::Impl {
     auto context = std::make_unique<grpc::ClientContext>();
     const Reply<Freshness> confirmed = ConfirmNode(core_, {node, silence_ms_});
     if (!confirmed.ok()) return confirmed.failure();
-    const Reply<Nothing> ready = AwaitOnLoop(core_.loop, [&](Done<Nothing> done) {
-      core_.channels.Authenticate(node, context.get(), silence_ms_, std::move(done));
-    });
-    if (!ready.ok()) return ready.failure();
-    JoinStream stream(core_.channels.To(node), std::move(context));
+    const auto token = core_.channels.AuthenticateAndWait(node, context.get(), silence_ms_);
+    if (!token.ok()) return token.failure();
+    JoinStream stream(core_.channels.To(node), std::move(context), token.value());
     if (!Subscribe(&stream)) return std::nullopt;
     Clock::time_point silent_at = After(silence_ms_);
     Clock::time_point heartbeat_at = After(kHeartbeatMs);
@@ -226,7 +225,7 @@ class GroupMember::Impl {
       LeaveIfIdle();
     }
     Disconnect();
-    if (stream.ended()) return core_.channels.Outcome(node, stream.status());
+    if (stream.ended()) return core_.channels.Outcome(node, stream.status(), token.value());
     stream.Cancel();  // or the node might still admit a member that nobody listens to
     if (auto missing = answered ? std::nullopt : MissingCoordinator(node)) return missing;
     return core_.channels.Outcome(node, {grpc::StatusCode::DEADLINE_EXCEEDED, ""});

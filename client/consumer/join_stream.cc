@@ -5,9 +5,10 @@
 namespace jangada::client {
 
 JoinStream::JoinStream(const std::shared_ptr<grpc::Channel>& channel,
-                       std::unique_ptr<grpc::ClientContext> context)
+                       std::unique_ptr<grpc::ClientContext> context, const CallToken& token)
     : context_(std::move(context)),
-      call_(v1::ConsumerGroup::Stub(channel).PrepareAsyncJoin(context_.get(), &queue_)) {
+      call_(v1::ConsumerGroup::Stub(channel).PrepareAsyncJoin(context_.get(), &queue_)),
+      token_(token) {
   call_->StartCall(&unsent_);
   call_->Read(&response_, &response_);
 }
@@ -31,6 +32,11 @@ void JoinStream::Send(v1::GroupMemberRequest request) {
 }
 
 std::optional<v1::GroupMemberResponse> JoinStream::Next(int64_t timeout_ms) {
+  if (token_.HasRenewal()) {
+    v1::GroupMemberRequest renewal;
+    renewal.set_token(token_.TakeRenewal());
+    Send(std::move(renewal));
+  }
   const gpr_timespec deadline =
       gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(timeout_ms, GPR_TIMESPAN));
   void* tag = nullptr;

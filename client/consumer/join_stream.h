@@ -9,6 +9,7 @@
 #include <mutex>
 #include <optional>
 
+#include "client/tokens/call_token.h"
 #include "jangada/v1/group.grpc.pb.h"
 
 namespace jangada::client {
@@ -16,7 +17,7 @@ namespace jangada::client {
 class JoinStream {
  public:
   JoinStream(const std::shared_ptr<grpc::Channel>& channel,
-             std::unique_ptr<grpc::ClientContext> context);
+             std::unique_ptr<grpc::ClientContext> context, const CallToken& token);
   /// Cancels the call unless it has ended.
   ~JoinStream();
   JoinStream(const JoinStream&) = delete;
@@ -26,7 +27,8 @@ class JoinStream {
   void Send(v1::GroupMemberRequest request);
   void Cancel() { context_->TryCancel(); }
 
-  /// Waits for one event of the call; nullopt unless that was a response.
+  /// Waits for one event of the call; nullopt unless that was a response. It first sends the next
+  /// token, if one has come. REQUIRES: the subscription was sent, or the call is cancelled.
   std::optional<v1::GroupMemberResponse> Next(int64_t timeout_ms);
   bool ended() const { return ended_; }
   /// REQUIRES: ended().
@@ -45,6 +47,7 @@ class JoinStream {
   v1::GroupMemberResponse response_;
   grpc::Status status_;
   bool ended_ = false;
+  CallToken token_;
 
   // Under mutex_.
   std::mutex mutex_;

@@ -214,6 +214,9 @@ void Producer::Impl::PlaceWaiting(const std::string& name, Topic* topic) {
     FailWaiting(topic, asked_us,
                 {ErrorCode::kUnknownTopic, "there is no topic '" + name + "'; create it first"});
   }
+  if (const std::string trouble = core_.channels.TokenTrouble(); !trouble.empty()) {
+    FailWaiting(topic, core_.loop.NowUs(), {ErrorCode::kUnavailable, trouble});
+  }
   FailWaiting(topic, core_.loop.NowUs(),
               {ErrorCode::kUnavailable, "no node could be asked about topic '" + name +
                                             "' in time; is the cluster running there?"});

@@ -59,9 +59,9 @@ WorkerNews NewsFrom(v1::ReceiveResponse response) {
 class GrpcReceiveStream final : public ReceiveStream {
  public:
   GrpcReceiveStream(Channels& channels, std::string node,
-                    std::unique_ptr<grpc::ClientContext> context,
+                    std::unique_ptr<grpc::ClientContext> context, const CallToken& token,
                     const v1::ReceiveRequest& subscription)
-      : channels_(channels), node_(std::move(node)), context_(std::move(context)) {
+      : channels_(channels), node_(std::move(node)), context_(std::move(context)), token_(token) {
     context_->set_initial_metadata_corked(true);  // so the start is no operation of its own
     call_ = v1::Queue::Stub(channels.To(node_)).PrepareAsyncReceive(context_.get(), &queue_);
     call_->StartCall(nullptr);
@@ -85,6 +85,11 @@ class GrpcReceiveStream final : public ReceiveStream {
     return !is_writing_ && !is_shut_;
   }
 
+  bool has_renewal() const override {
+    const std::lock_guard lock(mutex_);
+    return token_.HasRenewal();
+  }
+
   void Write(const std::vector<Settlement>& settlements) override {
     v1::ReceiveRequest request;
     for (const Settlement& from : settlements) {
@@ -98,6 +103,7 @@ class GrpcReceiveStream final : public ReceiveStream {
     const std::lock_guard lock(mutex_);
     if (is_shut_) return;
     is_writing_ = true;
+    request.set_token(token_.TakeRenewal());
     call_->Write(request, &is_writing_);  // which serializes it at once
   }
 
@@ -128,7 +134,10 @@ class GrpcReceiveStream final : public ReceiveStream {
   }
 
   bool ended() const override { return ended_; }
-  std::optional<Failure> Outcome() override { return channels_.Outcome(node_, status_); }
+  std::optional<Failure> Outcome() override {
+    const std::lock_guard lock(mutex_);
+    return channels_.Outcome(node_, status_, token_);
+  }
 
  private:
   Channels& channels_;
@@ -143,6 +152,7 @@ class GrpcReceiveStream final : public ReceiveStream {
 
   // Under mutex_.
   mutable std::mutex mutex_;
+  CallToken token_;
   bool is_writing_ = true;
   bool is_shut_ = false;
 };
@@ -156,10 +166,8 @@ Reply<std::unique_ptr<ReceiveStream>> ReceiveStream::Open(Core& core, const std:
   const Reply<Freshness> confirmed = ConfirmNode(core, {node, try_ms});
   if (!confirmed.ok()) return confirmed.failure();
   auto context = std::make_unique<grpc::ClientContext>();
-  const Reply<Nothing> ready = AwaitOnLoop(core.loop, [&](Done<Nothing> done) {
-    core.channels.Authenticate(node, context.get(), try_ms, std::move(done));
-  });
-  if (!ready.ok()) return ready.failure();
+  const Reply<CallToken> token = core.channels.AuthenticateAndWait(node, context.get(), try_ms);
+  if (!token.ok()) return token.failure();
   v1::ReceiveRequest request;
   v1::ReceiveRequest::Subscribe& subscribe = *request.mutable_subscribe();
   subscribe.set_queue(options.queue);
@@ -167,8 +175,8 @@ Reply<std::unique_ptr<ReceiveStream>> ReceiveStream::Open(Core& core, const std:
   subscribe.set_max_in_flight(options.max_in_flight);
   subscribe.set_max_work_ms(static_cast<int32_t>(options.max_work_ms));
   subscribe.set_worker_id(worker_id);
-  return std::unique_ptr<ReceiveStream>(
-      std::make_unique<GrpcReceiveStream>(core.channels, node, std::move(context), request));
+  return std::unique_ptr<ReceiveStream>(std::make_unique<GrpcReceiveStream>(
+      core.channels, node, std::move(context), token.value(), request));
 }
 
 }  // namespace jangada::client

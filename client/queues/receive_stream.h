@@ -36,6 +36,8 @@ class ReceiveStream {
   /// No write is under way, and the stream is neither broken nor half-closed. Only Await makes it
   /// so.
   virtual bool is_writable() const = 0;
+  /// The client has a newer token than the stream has shown. The next Write carries it.
+  virtual bool has_renewal() const = 0;
   /// REQUIRES: is_writable() was true since the last write.
   virtual void Write(const std::vector<Settlement>& settlements) = 0;
   /// REQUIRES: as for Write.

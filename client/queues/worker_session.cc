@@ -11,6 +11,7 @@ namespace jangada::client {
 namespace {
 
 constexpr int64_t kWorkerTickMs = 250;
+static_assert(kWorkerTickMs <= CallToken::kCheckEveryMs);
 /// A node speaks at least every two seconds.
 constexpr int64_t kWorkerSilenceUs = 3'000'000;
 /// A large record may be on its way for so long, while its node answers other calls.
@@ -207,7 +208,7 @@ void WorkerSession::Tick() {
 void WorkerSession::WriteOn() {
   if (stream_ == nullptr || !stream_->is_writable()) return;
   const std::vector<Settlement> outgoing = ledger_.TakeOutgoing(kSettlementsOfWrite);
-  if (!outgoing.empty()) return stream_->Write(outgoing);
+  if (!outgoing.empty() || stream_->has_renewal()) return stream_->Write(outgoing);
   // Not sooner, or the worker's leave might overtake its subscription at the coordinator.
   if (phase_ == Phase::kClosing && has_node_spoken_) stream_->HalfClose();
 }

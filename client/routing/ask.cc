@@ -52,6 +52,7 @@ class FailedTries {
 };
 
 bool MustConfirm(const Core& core, CallKind kind, const std::string& node) {
+  if (kind == CallKind::kBeforeLogin) return false;
   const int64_t since_us = core.loop.NowUs() - core.options.metadata_refresh_ms * 1000;
   return kind == CallKind::kChangeOnce || !core.nodes.IsConfirmed(node, since_us);
 }
@@ -98,8 +99,9 @@ Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
                         const std::function<Reply<Freshness>(const CallTarget&)>& try_at) {
   if (const Status usable = core.fork_guard.Check(); !usable.ok()) return Failure{usable.error()};
   const TimeLeft left(core, timeout_ms);
+  const bool is_quick = kind == CallKind::kQuick || kind == CallKind::kBeforeLogin;
   const int64_t longest_try_ms =
-      kind == CallKind::kQuick ? core.options.try_timeout_ms : std::max<int64_t>(1, timeout_ms / 2);
+      is_quick ? core.options.try_timeout_ms : std::max<int64_t>(1, timeout_ms / 2);
   const auto try_ms = [&] { return std::min(left.ms(), longest_try_ms); };
   const auto try_node = [&](const std::string& node) -> Reply<Freshness> {
     if (MustConfirm(core, kind, node)) {

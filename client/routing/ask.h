@@ -19,6 +19,8 @@ namespace jangada::client {
 enum class CallKind : uint8_t {
   /// May be repeated, and a node answers promptly. A try takes at most `try_timeout_ms`.
   kQuick,
+  /// As kQuick, of a client that cannot authenticate yet, and so does not confirm the node first.
+  kBeforeLogin,
   /// May be repeated, and a node may wait for a leader. A try takes at most half of the time, so
   /// that a second node gets its turn when the first one hangs.
   kSlow,

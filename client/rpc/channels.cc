@@ -15,6 +15,8 @@
 
 #include "base/hosts_file.h"
 #include "client/rpc/port_probe.h"
+#include "client/tokens/token_options.h"
+#include "client/warning.h"
 #include "jangada/v1/auth.grpc.pb.h"  // also teaches gRPC to serialize Protobuf messages
 
 namespace jangada::client {
@@ -33,6 +35,7 @@ constexpr int kKeepaliveTimeoutMs = 5'000;
 /// Longer than a node delays the answer to a wrong password.
 constexpr int64_t kLoginTimeoutMs = 15'000;
 constexpr int64_t kProbeEveryUs = 3'000'000;
+constexpr int64_t kReadTokenFileEveryUs = 1'000'000;
 
 std::shared_ptr<grpc::Channel> Dial(const std::string& address, const TlsSettings& tls) {
   grpc::ChannelArguments arguments;
@@ -90,6 +93,12 @@ bool HasStaleToken(const Failure& failure) {
          !failure.disconnected;
 }
 
+/// Whether the end of a call shows that the node has accepted its token.
+bool WasAdmitted(const std::optional<Failure>& failure) {
+  return !failure || (!failure->disconnected && failure->error.code != ErrorCode::kUnavailable &&
+                      failure->error.code != ErrorCode::kPermissionDenied);
+}
+
 void BlockSigpipe() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -102,8 +111,17 @@ void BlockSigpipe() {
 Channels::Channels(Executor& loop, const ClientOptions& options, TlsSettings tls)
     : loop_(loop),
       options_(options),
+      uses_tls_(tls.enabled),
       tokens_(loop, std::bind_front(&Channels::LogIn, this)),
-      tls_(std::move(tls)) {}
+      tls_(std::move(tls)) {
+  if (!HasTokenSource(options.security)) return;
+  fetcher_ = std::make_unique<TokenFetcher>(loop, TokenSourceOf(options.security));
+  TokenKeeper::Source source{
+      .fetch = std::bind_front(&TokenFetcher::Start, fetcher_.get()),
+      .warn = [&options](const std::string& sentence) { GiveWarning(options, sentence); }};
+  if (!options.security.token_file.empty()) source.poll_us = kReadTokenFileEveryUs;
+  keeper_ = std::make_unique<TokenKeeper>(loop, std::move(source));
+}
 
 Channels::~Channels() {
   calls_.CancelAndWait();
@@ -130,15 +148,34 @@ bool Channels::IsGateway(const std::string& address) {
 // ---- calls ----
 
 void Channels::Authenticate(const std::string& node, grpc::ClientContext* context,
-                            int64_t timeout_ms, Done<Nothing> ready) {
+                            int64_t timeout_ms, Done<CallToken> ready) {
   if (!options_.client_id.empty()) context->AddMetadata("jangada-client-id", options_.client_id);
-  if (options_.security.user.empty()) return ready(Nothing());
+  if (keeper_ != nullptr) return AddProviderToken(node, context, timeout_ms, std::move(ready));
+  if (options_.security.user.empty()) return ready(CallToken());
   tokens_.Get(node, timeout_ms,
               [context, ready = std::move(ready)](const Reply<std::string>& token) mutable {
                 if (!token.ok()) return ready(token.failure());
                 context->AddMetadata("authorization", "Bearer " + token.value());
-                ready(Nothing());
+                ready(CallToken());
               });
+}
+
+void Channels::AddProviderToken(const std::string& node, grpc::ClientContext* context,
+                                int64_t timeout_ms, Done<CallToken> ready) {
+  if (!uses_tls_ && !IsLoopbackAddress(node)) {
+    // The cluster advertises this address. It counts as unreachable, so a node at loopback
+    // forwards.
+    return ready(Failure{.error = {ErrorCode::kPermissionDenied, PlaintextRefusal(node)},
+                         .retriable = true,
+                         .disconnected = true});
+  }
+  keeper_->Get(
+      node, timeout_ms,
+      [this, context, ready = std::move(ready)](const Reply<const Bearer*>& token) mutable {
+        if (!token.ok()) return ready(token.failure());
+        context->AddMetadata("authorization", "Bearer " + token.value()->text);
+        ready(CallToken(*keeper_, token.value()->serial));
+      });
 }
 
 void Channels::LogIn(const std::string& node, Done<TokenCache::Token> done) {
@@ -165,7 +202,8 @@ Result<bool> Channels::CheckHealth(const std::string& node, int64_t timeout_ms) 
   return status.value() == kServing;
 }
 
-std::optional<Failure> Channels::Outcome(const std::string& node, const grpc::Status& status) {
+std::optional<Failure> Channels::Outcome(const std::string& node, const grpc::Status& status,
+                                         const CallToken& token) {
   if (status.ok()) {
     reached_a_node_ = true;
     return std::nullopt;
@@ -173,7 +211,10 @@ std::optional<Failure> Channels::Outcome(const std::string& node, const grpc::St
   Failure failure = FailureOf(status, node);
   if (!failure.disconnected) reached_a_node_ = true;
   if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED) {
-    loop_.Post([this, node] { tokens_.Forget(node); });
+    loop_.Post([this, node, token, why = failure.error] {
+      token.is_of_provider() ? keeper_->OnRefused(node, token.first_serial(), why)
+                             : tokens_.Forget(node);
+    });
   }
   if (!FailedToConnect(failure)) return failure;
   StartProbe(node, status.error_message());
@@ -188,6 +229,7 @@ void Channels::Send(const CallTarget& target, const Message& request, Message* r
     CallTarget target;
     Done<Nothing> done;
     grpc::ClientContext context;
+    CallToken token;
   };
   const auto owner = std::make_shared<UnaryCall>();
   UnaryCall* const call = owner.get();
@@ -198,21 +240,24 @@ void Channels::Send(const CallTarget& target, const Message& request, Message* r
   SetDeadline(&call->context, target.timeout_ms);
 
   const auto finish = [this, call](const std::optional<Failure>& failure) {
-    loop_.Post([done = std::move(call->done), failure]() mutable {
+    const bool is_accepted = call->token.is_of_provider() && WasAdmitted(failure);
+    loop_.Post([this, done = std::move(call->done), failure, is_accepted]() mutable {
+      if (is_accepted) keeper_->OnAccepted();
       failure ? done(*failure) : done(Nothing());
     });
   };
-  const auto send = [this, owner, call, &request, response, finish](const Reply<Nothing>& ready) {
+  const auto send = [this, owner, call, &request, response, finish](const Reply<CallToken>& ready) {
     if (!ready.ok()) return finish(ready.failure());
+    call->token = ready.value();
     calls_.Add(&call->context, owner);
     grpc::TemplatedGenericStub<Message, Message>(To(call->target.node))
         .UnaryCall(&call->context, call->target.method, {}, &request, response,
                    [this, call, finish](const grpc::Status& status) {
-                     finish(Outcome(call->target.node, status));
+                     finish(Outcome(call->target.node, status, call->token));
                      calls_.Remove(&call->context);  // after this the client may go
                    });
   };
-  if (target.anonymous) return send(Nothing());
+  if (target.anonymous) return send(CallToken());
   Authenticate(call->target.node, &call->context, target.timeout_ms, send);
 }
 
@@ -224,6 +269,21 @@ Reply<Nothing> Channels::SendAndWait(const CallTarget& target, const Message& re
   if (reply.ok() || !FailedToConnect(reply.failure())) return reply;
   AwaitProbes(target.timeout_ms);
   return WithDiagnosis(target.node, reply.failure());
+}
+
+Reply<CallToken> Channels::AuthenticateAndWait(const std::string& node,
+                                               grpc::ClientContext* context, int64_t timeout_ms) {
+  CallToken token;
+  const Reply<Nothing> ready = AwaitOnLoop(loop_, [&](Done<Nothing> done) {
+    Authenticate(node, context, timeout_ms,
+                 [&token, done = std::move(done)](const Reply<CallToken>& reply) mutable {
+                   if (!reply.ok()) return done(reply.failure());
+                   token = reply.value();
+                   done(Nothing());
+                 });
+  });
+  if (!ready.ok()) return ready.failure();
+  return token;
 }
 
 // ---- connections that fail ----

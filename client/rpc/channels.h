@@ -1,6 +1,6 @@
-// Channels: a client's connections to the nodes, with TLS and the user's tokens, and the one place
-// where a unary call is sent. There is one channel per address, made when first asked for and kept:
-// gRPC reconnects it by itself. Any thread, unless a method says otherwise.
+// Channels: a client's connections to the nodes, with TLS and the client's tokens, and the one
+// place where a unary call is sent. There is one channel per address, made when first asked for and
+// kept: gRPC reconnects it by itself. Any thread, unless a method says otherwise.
 #pragma once
 
 #include <atomic>
@@ -16,6 +16,9 @@
 #include "client/rpc/calls.h"
 #include "client/rpc/tls_settings.h"
 #include "client/rpc/token_cache.h"
+#include "client/tokens/call_token.h"
+#include "client/tokens/token_fetcher.h"
+#include "client/tokens/token_keeper.h"
 
 namespace google::protobuf {
 class Message;
@@ -30,7 +33,7 @@ struct CallTarget {
   std::string node;
   int64_t timeout_ms = 0;
   bool may_forward = true;  // false: a node that does not lead answers kNotLeader
-  bool anonymous = false;   // true: without the client id and the user's token
+  bool anonymous = false;   // true: without the client id and the token
   std::string method = {};  // empty: the RPC that takes the request, by Protobuf's descriptors
 };
 
@@ -73,15 +76,21 @@ class Channels {
   void AddGateway(const std::string& address);
   bool IsGateway(const std::string& address);
 
-  /// On the loop. Adds the client id and the user's token to a call, after a login if need be.
+  /// On the loop. Adds the client id and the token to a call, after a login or fetch if need be.
   /// `ready` may run before this returns; after a failure the call must not be started.
   void Authenticate(const std::string& node, grpc::ClientContext* context, int64_t timeout_ms,
-                    Done<Nothing> ready);
+                    Done<CallToken> ready);
+  /// The same; it blocks. Not on the loop.
+  Reply<CallToken> AuthenticateAndWait(const std::string& node, grpc::ClientContext* context,
+                                       int64_t timeout_ms);
+  /// On the loop. Why the provider gives no token; empty: it does, or there is none.
+  std::string TokenTrouble() const { return keeper_ == nullptr ? "" : keeper_->trouble(); }
 
   /// What the end of a call means; nullopt: success. A fault of TLS is kPermissionDenied once a
   /// probe has found it. It stays retriable unless the client has never reached a node and has
   /// tried all that it was given: one node's bad certificate must not stop a client.
-  std::optional<Failure> Outcome(const std::string& node, const grpc::Status& status);
+  std::optional<Failure> Outcome(const std::string& node, const grpc::Status& status,
+                                 const CallToken& token = {});
 
  private:
   /// Of a node to which a connection has failed.
@@ -96,6 +105,8 @@ class Channels {
             Done<Nothing> done);
   Reply<Nothing> SendAndWait(const CallTarget& target, const Message& request, Message* response);
   void LogIn(const std::string& node, Done<TokenCache::Token> done);
+  void AddProviderToken(const std::string& node, grpc::ClientContext* context, int64_t timeout_ms,
+                        Done<CallToken> ready);
   void StartProbe(const std::string& node, const std::string& why);
   void Probe(const std::string& node);
   void AwaitProbes(int64_t timeout_ms);
@@ -103,7 +114,11 @@ class Channels {
 
   Executor& loop_;
   const ClientOptions& options_;
+  const bool uses_tls_;
   TokenCache tokens_;  // the loop's
+  // Both are null unless the tokens come from an identity provider.
+  std::unique_ptr<TokenFetcher> fetcher_;
+  std::unique_ptr<TokenKeeper> keeper_;
   CallsUnderWay calls_;
   std::atomic<bool> reached_a_node_ = false;
 

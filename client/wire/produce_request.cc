@@ -44,4 +44,11 @@ grpc::ByteBuffer EncodeStreamRequest(int64_t number, const v1::ProduceRequest& p
   return {slices.data(), slices.size()};
 }
 
+grpc::ByteBuffer EncodeStreamToken(const std::string& token) {
+  v1::ProduceStreamRequest request;
+  request.set_token(token);
+  const grpc::Slice whole(request.SerializeAsString());
+  return {&whole, 1};
+}
+
 }  // namespace jangada::client

@@ -5,6 +5,7 @@
 #include <grpcpp/support/byte_buffer.h>
 
 #include <cstdint>
+#include <string>
 
 #include "base/bytes.h"
 #include "jangada/v1/log.pb.h"
@@ -14,5 +15,7 @@ namespace jangada::client {
 /// A ProduceStreamRequest. REQUIRES: `produce` has no batch.
 grpc::ByteBuffer EncodeStreamRequest(int64_t number, const v1::ProduceRequest& produce,
                                      const Bytes& batch);
+/// One that only renews the stream's token.
+grpc::ByteBuffer EncodeStreamToken(const std::string& token);
 
 }  // namespace jangada::client

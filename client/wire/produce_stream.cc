@@ -40,11 +40,11 @@ class StreamReactor final
 
   /// On the loop.
   void Start() {
-    channels_.Authenticate(node_, &context_, kLoginWaitMs,
-                           [self = shared_from_this()](const Reply<Nothing>& reply) {
-                             if (self->abandoned_) return;
-                             reply.ok() ? self->Open() : self->PostBroken(reply.failure());
-                           });
+    channels_.Authenticate(
+        node_, &context_, kLoginWaitMs, [self = shared_from_this()](const Reply<CallToken>& reply) {
+          if (self->abandoned_) return;
+          reply.ok() ? self->Open(reply.value()) : self->PostBroken(reply.failure());
+        });
   }
 
   /// On the loop.
@@ -94,7 +94,7 @@ class StreamReactor final
                  .retriable = true,
                  .disconnected = true};
     } else {
-      failure = *channels_.Outcome(node_, status);
+      failure = *channels_.Outcome(node_, status, first_token_);
     }
     PostBroken(std::move(failure));
     channels_.calls().Remove(&context_);  // after this the client may go, and this with it
@@ -129,7 +129,17 @@ class StreamReactor final
     events_.Defer([self = shared_from_this()] { self->StartWriting(); });
   }
 
-  void Open() {
+  /// Also while the stream is idle, and ahead of the requests that the window holds back.
+  void KeepRenewing(CallToken token) {
+    if (abandoned_) return;
+    if (token.HasRenewal()) Queue(EncodeStreamToken(token.TakeRenewal()));
+    events_.After(CallToken::kCheckEveryMs * 1000, [weak = weak_from_this(), token] {
+      if (const auto self = weak.lock()) self->KeepRenewing(token);
+    });
+  }
+
+  void Open(const CallToken& token) {
+    first_token_ = token;
     channel_ = channels_.To(node_);
     if (!channels_.IsGateway(node_)) ForbidForwarding(&context_);
     channels_.calls().Add(&context_, shared_from_this());
@@ -139,6 +149,7 @@ class StreamReactor final
     StartRead(&response_);
     StartCall();
     StartWriting();
+    if (token.is_of_provider()) KeepRenewing(token);
   }
 
   void PostBroken(Failure failure) {
@@ -187,6 +198,7 @@ class StreamReactor final
   const std::string node_;
   Executor& events_;
   std::shared_ptr<grpc::Channel> channel_;
+  CallToken first_token_;
 
   // The loop's.
   ProduceStreamEvents callbacks_;

@@ -11,8 +11,8 @@
 // out of time. A node that is dead or does not answer is passed over for the next one. Errors,
 // beside those named at the calls: kInvalidArgument (the message says what to fix), kUnavailable
 // (no node could be reached, or no leader was found in time; not applied), kTimeout (a change may
-// have been done), kShuttingDown, kPermissionDenied (a certificate, the password or an ACL is wrong
-// or missing; not retried).
+// have been done), kShuttingDown, kPermissionDenied (a certificate, the password, a token or an ACL
+// is wrong or missing; not retried).
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,8 @@ struct Core;
 class Client {
  public:
   /// Connects to nothing yet, does not block. kInvalidArgument: an address is not host:port, an
-  /// option is invalid, or a certificate is unusable. kPermissionDenied: it has expired.
+  /// option is invalid, or a certificate or token file is unusable. kPermissionDenied: the
+  /// certificate has expired.
   /// kFailedPrecondition: the process was forked while its parent used gRPC.
   static Result<std::unique_ptr<Client>> Make(ClientOptions options);
   /// Ends the connections, and waits for the client's thread. Not while another thread is in a

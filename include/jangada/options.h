@@ -13,11 +13,31 @@
 
 namespace jangada::client {
 
+/// A client that is registered at an identity provider, which gives it tokens for its secret (OAuth
+/// 2.0's client credentials). URLs are https, or http at loopback.
+struct ClientCredentials {
+  std::string issuer = {};     // its discovery document names the token endpoint
+  std::string token_url = {};  // in place of `issuer`
+  std::string client_id = {};
+  std::string client_secret = {};
+  std::string scope = {};     // separated by spaces; empty: the client's default
+  std::string audience = {};  // for providers that take this parameter; empty: none
+  std::string ca_file = {};   // the authorities of the provider's certificate; empty: the system's
+
+  friend bool operator==(const ClientCredentials&, const ClientCredentials&) = default;
+};
+
+struct AccessToken {
+  std::string text = {};
+  int64_t lifetime_ms = 0;  // from now; 0: until the token's `exp`
+};
+
 /// How a client verifies the nodes and proves who it is. Files are PEM. They are read again after a
 /// failed handshake, so renewed certificates need no restart.
 struct SecurityOptions {
   /// Unset: TLS is used if any other field is set, so that a password travels in plaintext only
-  /// where this is false. A client never falls back to plaintext.
+  /// where this is false. A client never falls back to plaintext. A provider's token travels in
+  /// plaintext only to loopback; it implies TLS unless all of `bootstrap` is loopback.
   std::optional<bool> tls = std::nullopt;
   std::string ca_file = {};      // the authorities of the nodes' certificates; empty: the system's
   std::string cert_file = {};    // the client's certificate; empty: none
@@ -27,6 +47,16 @@ struct SecurityOptions {
   /// and renews them.
   std::string user = {};
   std::string password = {};
+
+  // In place of a user, one of these three gives an identity provider's tokens. The client renews
+  // them at half of their lifetime, also on open streams, and when a node refuses one.
+  ClientCredentials oidc = {};
+  std::string token_file = {};  // holds one token, and is read again each second
+  /// Returns a fresh token. It runs on a thread of its own, one call at a time, and may block, but
+  /// must not call the client. After kUnavailable, kTimeout or kThrottled the client's calls go on
+  /// trying; other errors become kPermissionDenied. A client that ends waits a second for it and no
+  /// longer, so it should own what it uses.
+  std::function<Result<AccessToken>()> token_callback = nullptr;
 };
 
 struct ClientOptions {

@@ -4,7 +4,8 @@ jangada_test(partition_queue_test SOURCES producer/partition_queue_test.cc wire/
 jangada_test(grpc_produce_request_test SOURCES wire/produce_request_test.cc LIBS jangada_client jangada_proto
   PRECOMPILED jangada_grpc_test_headers)
 jangada_test(delivery_ledger_test SOURCES queues/delivery_ledger_test.cc LIBS jangada_client)
-jangada_test(token_cache_test SOURCES rpc/token_cache_test.cc LIBS jangada_client)
+jangada_test(token_cache_test SOURCES rpc/token_cache_test.cc tokens/token_keeper_test.cc tokens/token_source_test.cc
+  LIBS jangada_client)
 
 # Against real gRPC services at the nodes of a cluster in memory.
 jangada_test(client_test

@@ -82,11 +82,11 @@ Status DeleteAcls(const Context& context, const AclArguments& given) {
 Command WithAclOptions(Command command, const std::shared_ptr<AclArguments>& given,
                        Status (*run)(const Context&, const AclArguments&)) {
   const bool filters = given->permission.empty();
-  command.arguments = {
-      {.names = "PRINCIPAL",
-       .target = &given->principals,
-       .help = "A user or a certificate's subject, with or without User:; '*' is everybody",
-       .required = !filters}};
+  command.arguments = {{.names = "PRINCIPAL",
+                        .target = &given->principals,
+                        .help = "A user or a certificate's subject, with or without User:, or a "
+                                "token's Group:NAME; '*' is everybody",
+                        .required = !filters}};
   std::vector<Option> options = {
       {.names = "--topic",
        .value = "NAME",
@@ -141,6 +141,8 @@ Command AllowRow() {
       .examples = {{"A producer", "jangada acl allow alice --producer --topic orders"},
                    {"A consumer of all that begins with shop.",
                     "jangada acl allow bob --consumer --topic shop. --group shop. --prefixed"},
+                   {"A group of the identity provider",
+                    "jangada acl allow Group:oidc:payments --producer --topic payments"},
                    {"A certificate that may look at the cluster",
                     "jangada acl allow CN=monitor --cluster --operation describe"}},
       .json = Shape(true),

@@ -26,6 +26,8 @@ Command NodeEraseRow();
 Command NodeScrubRow();
 Command LogLevelRow();
 Command WaitRow();
+Command LoginRow();
+Command LogoutRow();
 Command WhoAmIRow();
 Command RecoverRow();
 Command BenchCommands();

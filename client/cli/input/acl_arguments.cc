@@ -1,10 +1,13 @@
 #include "client/cli/input/acl_arguments.h"
 
 #include <arpa/inet.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <cctype>
 #include <set>
+#include <string_view>
+#include <utility>
 
 #include "base/invalid.h"
 #include "base/utf8.h"
@@ -68,9 +71,12 @@ Result<std::set<std::string>> OperationsFor(const AclArguments& given, const std
                  " gives no right on --" + type + "; use --operation in a command of its own");
 }
 
-/// A certificate's subject may hold colons too, but only after an equals sign.
+/// A name may hold colons too: "oidc:alice". "user:" and "group:" are types that are misspelled.
 std::string PrincipalOf(const std::string& given) {
-  return given.empty() || given.find(':') < given.find('=') ? given : "User:" + given;
+  const auto begins_with = [&given](std::string_view type) {
+    return strncasecmp(given.c_str(), type.data(), type.size()) == 0;
+  };
+  return given.empty() || begins_with("User:") || begins_with("Group:") ? given : "User:" + given;
 }
 
 std::set<std::string> OrAny(const Words& words) {
@@ -140,8 +146,10 @@ Status CheckCanApply(const AclView& acl) {
     return Invalid("--" + acl.resource_type + " needs an --operation among " +
                    Joined(operations, ", "));
   }
-  if (!acl.principal.starts_with("User:") || acl.principal == "User:") {
-    return Invalid("nobody has the principal '" + acl.principal + "'; write NAME or User:NAME");
+  const std::string type = acl.principal.substr(0, acl.principal.find(':') + 1);
+  if ((type != "User:" && type != "Group:") || acl.principal == type) {
+    return Invalid("nobody has the principal '" + acl.principal +
+                   "'; write NAME or User:NAME, or Group:NAME");
   }
   if (acl.host != "*" && !IsAddress(acl.host.substr(0, acl.host.find('/')))) {
     return Invalid("--host takes an IP address or a range such as 10.0.0.0/8, not '" + acl.host +
@@ -150,9 +158,7 @@ Status CheckCanApply(const AclView& acl) {
   return CheckName(acl);
 }
 
-}  // namespace
-
-Result<std::vector<AclView>> AclFiltersOf(const AclArguments& given) {
+Result<std::vector<AclView>> Combinations(const AclArguments& given) {
   TRY(CheckWords(given));
   // Taking a role away must not lift a denial.
   const bool only_allowed = given.permission.empty() && (given.producer || given.consumer);
@@ -172,8 +178,23 @@ Result<std::vector<AclView>> AclFiltersOf(const AclArguments& given) {
   return filters;
 }
 
+}  // namespace
+
+Result<std::vector<AclView>> AclFiltersOf(const AclArguments& given) {
+  TRY_ASSIGN(std::vector<AclView> filters, Combinations(given));
+  // Kafka's tools can store a principal of any type, so "Team:red" is also looked for as it is.
+  for (const std::string& word : OrAny(given.principals)) {
+    const std::string principal = PrincipalOf(word);
+    if (principal == word || word.find(':') >= word.find('=')) continue;
+    for (AclView filter : std::vector(filters)) {
+      if (std::exchange(filter.principal, word) == principal) filters.push_back(filter);
+    }
+  }
+  return filters;
+}
+
 Result<std::vector<AclView>> AclsOf(const AclArguments& given) {
-  TRY_ASSIGN(std::vector<AclView> acls, AclFiltersOf(given));
+  TRY_ASSIGN(std::vector<AclView> acls, Combinations(given));
   if (given.consumer && given.groups.empty()) {
     return Invalid("--consumer needs --group; for a reader without a group give --operation read");
   }

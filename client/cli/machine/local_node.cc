@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "client/cli/machine/system.h"
+#include "client/tokens/token_options.h"
 
 namespace jangada::client {
 namespace {
@@ -132,7 +133,7 @@ SecurityOptions SecurityOf(const Context& context, const ConfigFile& config) {
   SecurityOptions security = context.security;
   if (!HasTls(config) || !security.tls.value_or(true)) return security;
   if (security.ca_file.empty()) security.ca_file = config.Get("tls.ca_file");
-  if (security.cert_file.empty() && security.user.empty()) {
+  if (security.cert_file.empty() && security.user.empty() && !HasTokenSource(security)) {
     security.cert_file = config.Get("tls.certificate_file");
     security.key_file = config.Get("tls.key_file");
   }

@@ -438,7 +438,10 @@ std::string Identity(const IdentityView& identity) {
   return Document({{"principal", identity.principal},
                    {"authenticated_by", identity.authenticated_by},
                    {"host", identity.host},
-                   {"acls_enforced", identity.acls_enforced}});
+                   {"acls_enforced", identity.acls_enforced},
+                   {"groups", identity.groups},
+                   {"expires_in_ms",
+                    identity.authenticated_by == "token" ? Json(identity.expires_in_ms) : Json()}});
 }
 
 std::string ProfileList(const Profiles& profiles) {

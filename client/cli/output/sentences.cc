@@ -62,12 +62,12 @@ std::string WithoutStory(const std::string& message, size_t open, size_t close) 
   return message.substr(0, open) + " (" + message.substr(last + 2);
 }
 
-Error Unreachable(const Error& error, const Context& context) {
+Error Unreachable(const Error& error, const Connection& connection) {
   const size_t close = error.message.rfind(')');
   // What follows the reason is the library's advice, which ours replaces.
   const std::string told = error.message.substr(0, close == std::string::npos ? close : close + 1);
   const std::string message = WithoutStory(told, told.find(" ("), close);
-  const std::vector<std::string>& bootstrap = context.connection.bootstrap;
+  const std::vector<std::string>& bootstrap = connection.bootstrap;
   const bool was_named = std::ranges::any_of(bootstrap, [&](const std::string& address) {
     return message.find(address + " ") != std::string::npos;
   });
@@ -79,7 +79,7 @@ Error Unreachable(const Error& error, const Context& context) {
               (IsOtherProtocol(message) ? "; is it a node's gRPC port (7092 unless "
                                           "configured otherwise), and does the node run?"
                                         : "; start it, or name others with -b") +
-              "; asked: " + Joined(bootstrap, ",") + " (" + context.connection.because + ")"};
+              "; asked: " + Joined(bootstrap, ",") + " (" + connection.because + ")"};
 }
 
 }  // namespace
@@ -99,13 +99,16 @@ std::string Sentence(std::string message) {
   return Printable(message);
 }
 
+Error WithWayToNode(const Error& error, const Connection& connection) {
+  const bool is_unreachable = error.code == ErrorCode::kUnavailable &&
+                              error.message.find("can't be reached") != std::string::npos;
+  return is_unreachable ? Unreachable(error, connection) : error;
+}
+
 Error WithNextStep(const Error& error, const Command& command, const Context& context) {
   switch (error.code) {
     case ErrorCode::kUnknownTopic: return UnknownTopic(error, command, context);
-    case ErrorCode::kUnavailable:
-      return error.message.find("can't be reached") == std::string::npos
-                 ? error
-                 : Unreachable(error, context);
+    case ErrorCode::kUnavailable: return WithWayToNode(error, context.connection);
     case ErrorCode::kTimeout:
       if (SaysWhatToDo(error.message)) return error;
       return {error.code, Sentence(error.message) +

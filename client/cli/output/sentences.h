@@ -16,6 +16,8 @@ std::string Sentence(std::string message);
 /// The error with what to do about it: the topic that was probably meant, the nodes that were
 /// asked.
 Error WithNextStep(const Error& error, const Command& command, const Context& context);
+/// The part of that for a node that cannot be reached.
+Error WithWayToNode(const Error& error, const Connection& connection);
 
 /// The names of all topics, or none if nobody answers in time.
 std::vector<std::string> TopicNames(Client& client, int64_t timeout_ms);

@@ -67,6 +67,7 @@ struct Command {
   std::string json = {};
   std::vector<std::string> also = {};  // words that people try in its place; for "did you mean"
   bool local = false;                  // it never asks the cluster, and must work without one
+  bool anonymous = false;              // it needs no password or token, and gets none
   std::function<Status(const Context&)> run = nullptr;  // of a group: nothing
   std::vector<Command> commands = {};                   // of a group
 

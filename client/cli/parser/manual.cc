@@ -108,10 +108,25 @@ profiles:
 
 A mistake in the file is reported with its line, and ends every command that needs the file with exit code 2.
 
-Each setting of TLS and the user is an option (`--tls-ca`), a variable (`$JANGADA_TLS_CA`) and a key of a profile (`tls_ca`). Options come
+Each setting of TLS and credentials is an option (`--tls-ca`), a variable (`$JANGADA_TLS_CA`) and a key of a profile (`tls_ca`). Options come
 first, then a profile named by `--profile`, the variables, any other profile. With `-b` or `$JANGADA_BOOTSTRAP` no profile is read, so its
 credentials go to no other cluster. Paths in a profile start at the file's folder. A password comes from a file (`-`: stdin) or from a
 prompt. A user takes precedence over a client certificate; `jangada whoami` shows the result.
+
+## Tokens of an identity provider
+
+| for | give | the token |
+| --- | --- | --- |
+| a person | `jangada login`, once | is refreshed by each command that needs it, until the provider ends the session |
+| a service | `--oidc-client-id` and `--oidc-client-secret-file` (`-`: stdin) | comes from the provider that the node names, or from `--oidc-issuer` |
+| a pod, or another tool's token | `--token-file` | is read again each second |
+
+The first user, token file or client secret in the order above counts. Without any of them the session counts, unless a client certificate
+is given that was not given at the login. A token implies TLS, except where all nodes are named by loopback addresses; it never goes
+elsewhere in plaintext.
+
+A session is a file of mode 0600 in `~/.local/state/jangada/sessions` (`$XDG_STATE_HOME` moves it). It is used only for the addresses that
+were named at the login, or some of them, and only with the same authorities and server name. `node join` and `node listen` use no session.
 )";
 
 constexpr const char* kOutput = R"(

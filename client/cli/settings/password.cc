@@ -30,7 +30,7 @@ Result<std::string> Checked(std::string password, const std::string& what) {
 
 }  // namespace
 
-Result<std::string> ReadPasswordFile(const std::string& path) {
+Result<std::string> ReadPasswordFile(const std::string& path, const std::string& noun) {
   std::FILE* const file = path == "-" ? stdin : std::fopen(path.c_str(), "rbe");
   Buffer buffer;
   const size_t size = file == nullptr ? 0 : std::fread(buffer.data(), 1, buffer.size(), file);
@@ -38,12 +38,12 @@ Result<std::string> ReadPasswordFile(const std::string& path) {
   if (file != nullptr && file != stdin) std::fclose(file);
   if (error != 0) {
     // Without the path, which may be the password itself, given by mistake.
-    return Error{ErrorCode::kInvalidArgument, std::string("the password file cannot be read (") +
+    return Error{ErrorCode::kInvalidArgument, "the " + noun + " file cannot be read (" +
                                                   std::strerror(error) +
-                                                  "); name a file that holds the password"};
+                                                  "); name a file that holds the " + noun};
   }
   return Checked(SavedText({buffer.data(), size}).value_or(""),
-                 "the password in " + (path == "-" ? "standard input" : path));
+                 "the " + noun + " in " + (path == "-" ? "standard input" : path));
 }
 
 Result<std::string> PromptPassword(const std::string& prompt) {

@@ -9,7 +9,8 @@
 namespace jangada::client {
 
 /// The file may be a pipe; "-" is standard input. Line ends at its end are dropped, spaces are not.
-Result<std::string> ReadPasswordFile(const std::string& path);
+/// Errors call the content `noun`.
+Result<std::string> ReadPasswordFile(const std::string& path, const std::string& noun = "password");
 
 /// Asks on the controlling terminal, without echo. kFailedPrecondition: there is none.
 Result<std::string> PromptPassword(const std::string& prompt);

@@ -21,7 +21,7 @@
 
 namespace jangada::client {
 
-/// TLS and user, as one source gives them: options, environment or a profile. Empty: not given.
+/// TLS and credentials, as one source gives them: options, environment or a profile. Empty: none.
 struct SecuritySettings {
   std::string tls;  // "on" or "off"
   std::string tls_dir;
@@ -31,6 +31,14 @@ struct SecuritySettings {
   std::string tls_server_name;
   std::string user;
   std::string password_file;
+  std::string token_file = {};
+  std::string oidc_issuer = {};
+  std::string oidc_token_url = {};
+  std::string oidc_client_id = {};
+  std::string oidc_client_secret_file = {};
+  std::string oidc_scope = {};
+  std::string oidc_audience = {};
+  std::string oidc_ca = {};
 };
 
 struct Profile {

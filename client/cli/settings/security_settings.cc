@@ -3,10 +3,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cerrno>
 
+#include "base/invalid.h"
 #include "client/cli/settings/password.h"
+#include "client/cli/settings/token_settings.h"
 
 namespace jangada::client {
 namespace {
@@ -24,6 +27,22 @@ constexpr SecuritySetting kSettings[] = {
     {"user", &SecuritySettings::user, "NAME", false, "Log in as this user"},
     {"password_file", &SecuritySettings::password_file, "FILE", true,
      "The user's password, in place of a prompt"},
+    {"token_file", &SecuritySettings::token_file, "FILE", true,
+     "An identity provider's token, read again as it changes"},
+    {"oidc_client_id", &SecuritySettings::oidc_client_id, "ID", false,
+     "This client's name at the identity provider"},
+    {"oidc_client_secret_file", &SecuritySettings::oidc_client_secret_file, "FILE", true,
+     "Its secret, for which it gets tokens"},
+    {"oidc_issuer", &SecuritySettings::oidc_issuer, "URL", false,
+     "The provider, in place of the one that the node names"},
+    {"oidc_token_url", &SecuritySettings::oidc_token_url, "URL", false,
+     "Where the secret goes, for a provider without discovery"},
+    {"oidc_scope", &SecuritySettings::oidc_scope, "SCOPES", false,
+     "The scopes to ask for, separated by spaces"},
+    {"oidc_audience", &SecuritySettings::oidc_audience, "NAME", false,
+     "The audience to ask for, where the provider takes one"},
+    {"oidc_ca", &SecuritySettings::oidc_ca, "FILE", true,
+     "The provider's authority, if the system does not trust it"},
     {"tls", &SecuritySettings::tls, "MODE", false, "Use TLS, which --user and --tls-* imply"},
 };
 
@@ -41,6 +60,22 @@ SecuritySettings WithFilesOfFolder(SecuritySettings settings) {
   if (settings.tls_cert.empty() && !absent) settings.tls_cert = certificate;
   settings.tls_dir.clear();
   return settings;
+}
+
+/// Clears what a later source says of another identity than the chosen one.
+void DropOtherIdentity(const SecuritySettings& chosen, SecuritySettings* source) {
+  const auto differs = [&](std::string SecuritySettings::* field) {
+    return !(chosen.*field).empty() && !(source->*field).empty() && chosen.*field != source->*field;
+  };
+  if (differs(&SecuritySettings::user)) source->password_file.clear();
+  if (differs(&SecuritySettings::oidc_client_id)) source->oidc_client_secret_file.clear();
+  if (differs(&SecuritySettings::oidc_issuer)) source->oidc_client_secret_file.clear();
+  if (!chosen.oidc_issuer.empty()) source->oidc_token_url.clear();
+  if (!NamesIdentity(chosen)) return;
+  if (chosen.user.empty()) source->password_file.clear();
+  source->user.clear();
+  source->token_file.clear();
+  source->oidc_client_secret_file.clear();
 }
 
 }  // namespace
@@ -76,11 +111,9 @@ Result<SecuritySettings> ChooseSecurity(const SecuritySettings& options,
   for (const SecuritySettings& given : sources) {
     SecuritySettings source = WithFilesOfFolder(given);
     if (!chosen.tls_cert.empty() && !source.tls_cert.empty()) source.tls_key.clear();
-    if (!chosen.user.empty() && !source.user.empty() && chosen.user != source.user) {
-      source.password_file.clear();
-    }
+    DropOtherIdentity(chosen, &source);
     // A forgotten "off" must not put a password that was given later on the wire in plaintext.
-    if (!chosen.tls_ca.empty() || !chosen.tls_cert.empty() || !chosen.user.empty()) {
+    if (!chosen.tls_ca.empty() || !chosen.tls_cert.empty() || NamesIdentity(chosen)) {
       source.tls.clear();
     }
     for (const SecuritySetting& setting : kSettings) {
@@ -90,6 +123,11 @@ Result<SecuritySettings> ChooseSecurity(const SecuritySettings& options,
   if (!chosen.tls.empty() && chosen.tls != "on" && chosen.tls != "off") {
     return Error{ErrorCode::kInvalidArgument,
                  "$JANGADA_TLS must be on or off, not '" + chosen.tls + "'"};
+  }
+  const std::array absent = {chosen.user.empty(), chosen.token_file.empty(),
+                             chosen.oidc_client_secret_file.empty()};
+  if (std::ranges::count(absent, false) > 1) {
+    return Invalid("give only one of --user, --token-file and --oidc-client-secret-file");
   }
   return chosen;
 }

@@ -1,5 +1,5 @@
-// The command line's settings for TLS and the user. One table names each as an option (--tls-ca),
-// a variable of the environment ($JANGADA_TLS_CA) and a key of a profile (tls_ca).
+// The command line's settings for TLS and credentials. One table names each as an option
+// (--tls-ca), a variable of the environment ($JANGADA_TLS_CA) and a key of a profile (tls_ca).
 #pragma once
 
 #include <span>
@@ -24,12 +24,13 @@ std::span<const SecuritySetting> AllSecuritySettings();
 std::vector<Option> OptionsOf(SecuritySettings* values);
 
 /// Options come first, then a profile named by --profile, the environment, any other profile. A key
-/// stays with its certificate and a password file with its user. tls_dir is replaced by its files.
+/// stays with its certificate, a password file with its user and a secret with its client. The
+/// first user, token file or client secret hides the others. tls_dir is replaced by its files.
 Result<SecuritySettings> ChooseSecurity(const SecuritySettings& options,
                                         const Connection& connection,
                                         const Environment& environment);
 
-/// All but the password.
+/// All but the password and the source of tokens.
 SecurityOptions ToOptions(const SecuritySettings& settings);
 
 /// From its file, else from the terminal. Empty if there is no user.

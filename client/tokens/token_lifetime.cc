@@ -1,0 +1,59 @@
+#include "client/tokens/token_lifetime.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+
+#include "base/base64.h"
+
+namespace jangada::client {
+namespace {
+
+/// In milliseconds since 1970; 0: the claim is missing.
+struct TokenTimes {
+  int64_t issued_ms = 0;
+  int64_t expires_ms = 0;
+
+  /// Positive if it is known.
+  int64_t WholeMs() const { return issued_ms > 0 ? expires_ms - issued_ms : 0; }
+};
+
+int64_t TimeClaimMs(const nlohmann::json& claims, const char* name) {
+  constexpr double kLatestSeconds = 1e12;
+  const auto found = claims.find(name);
+  if (found == claims.end() || !found->is_number()) return 0;
+  return static_cast<int64_t>(std::clamp(found->get<double>(), 0.0, kLatestSeconds) * 1000);
+}
+
+std::optional<TokenTimes> TimesOfJwt(std::string_view token) {
+  if (std::ranges::count(token, '.') != 2) return std::nullopt;
+  const size_t begin = token.find('.') + 1;
+  std::string payload(token.substr(begin, token.rfind('.') - begin));
+  std::ranges::replace(payload, '-', '+');
+  std::ranges::replace(payload, '_', '/');
+  const auto claims =
+      nlohmann::json::parse(FromBase64(payload).value_or(""), nullptr, /*allow_exceptions=*/false);
+  if (!claims.is_object()) return std::nullopt;
+  return TokenTimes{.issued_ms = TimeClaimMs(claims, claims.contains("iat") ? "iat" : "nbf"),
+                    .expires_ms = TimeClaimMs(claims, "exp")};
+}
+
+}  // namespace
+
+bool IsJwt(std::string_view token) { return TimesOfJwt(token).has_value(); }
+
+int64_t LifetimeOfFreshMs(std::string_view token, int64_t wall_now_ms) {
+  const int64_t whole_ms = TimesOfJwt(token).value_or(TokenTimes()).WholeMs();
+  return whole_ms > 0 ? whole_ms : LifetimeLeftMs(token, wall_now_ms);
+}
+
+int64_t LifetimeLeftMs(std::string_view token, int64_t wall_now_ms) {
+  const TokenTimes times = TimesOfJwt(token).value_or(TokenTimes());
+  const int64_t left_ms = times.expires_ms - wall_now_ms;
+  const int64_t whole_ms = times.WholeMs();
+  if (whole_ms > 0) return left_ms > 0 ? std::min(left_ms, whole_ms) : whole_ms;
+  return left_ms > 0 ? left_ms : kAssumedLifetimeMs;
+}
+
+}  // namespace jangada::client
