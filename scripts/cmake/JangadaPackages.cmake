@@ -28,7 +28,7 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_NAME jangada)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_SERVER_DESCRIPTION "The server, its systemd unit, and the command line.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS passwd)
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, ca-certificates")  # the authorities of identity providers
 set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS "bash-completion, logrotate")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_STRICT_PERMISSION ON)
@@ -38,6 +38,7 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "The C++ client library, its headers and CMake package, and the .proto files.")
 # gRPC's own CMake package fails without the code generators.
 string(JOIN ", " CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS
-  libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc liblz4-dev libsnappy-dev libssl-dev libzstd-dev zlib1g-dev pkg-config)
+  libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc liblz4-dev libsnappy-dev libssl-dev libzstd-dev zlib1g-dev pkg-config
+  "libcurl4-openssl-dev | libcurl-dev" ca-certificates)
 
 include(CPack)

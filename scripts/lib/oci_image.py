@@ -1,7 +1,8 @@
 """Writes Jangada's container image: an OCI image layout in a tar file, which `docker load` reads too.
 
-The image holds the two programs and the shared libraries of this machine that they load: no shell, no package manager,
-no user root. The same programs, libraries and SOURCE_DATE_EPOCH give the same bytes. Standard library only.
+The image holds the two programs and the shared libraries of this machine that they load, and the public
+certificate authorities: no shell, no package manager, no user root. The same programs, libraries and SOURCE_DATE_EPOCH
+give the same bytes. Standard library only.
 """
 
 import argparse
@@ -16,6 +17,7 @@ from bundle import EPOCH, PROGRAMS, ROOT, Entry, archive, libraries_of, notices,
 USER = 10001  # a number, so that Kubernetes can tell that it is not root
 DATA = "/var/lib/jangada"
 CONFIG = "/etc/jangada/jangada.yaml"
+AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"  # where Debian's libcurl looks when it asks an identity provider
 SECOND_NS = 10**9
 MEDIA_TYPE = "application/vnd.oci.image."
 
@@ -28,7 +30,15 @@ def library_layer(programs: pathlib.Path) -> dict[str, Entry]:
         package = record.split()[1]
         entries[f"/var/lib/dpkg/status.d/{package}"] = Entry(f"{record}\n".encode())
     entries["/etc/os-release"] = Entry(pathlib.Path("/etc/os-release").read_bytes())
-    return entries
+    return entries | {AUTHORITIES: Entry(public_authorities())}
+
+
+def public_authorities() -> bytes:
+    """Those of the package ca-certificates, without any that this machine's administrator has added."""
+    files = sorted(pathlib.Path("/usr/share/ca-certificates/mozilla").glob("*.crt"))
+    if not files:
+        raise SystemExit("the image needs the package ca-certificates; run scripts/setup.sh --package")
+    return b"".join(file.read_bytes().rstrip() + b"\n" for file in files)
 
 
 def jangada_layer(programs: pathlib.Path) -> dict[str, Entry]:

@@ -205,6 +205,7 @@ class LibraryTest(unittest.TestCase):
             run("git", "-C", folder, "fetch", "--depth=1", ROOT.as_uri(), "HEAD:main")
             shutil.copytree(folder, machine.path("/srv/jangada"))
         write_fetching_project(machine.path("/srv/fetched"))
+        machine.sh("apt install --no-install-recommends nlohmann-json3-dev", online=True)
         machine.sh("cmake -S fetched -B fetched/build; cmake --build fetched/build")
         self.assertEqual(machine.sh("fetched/build/payments_consumer 127.0.0.1:7092 10").count("cents"), 10)
 

@@ -29,7 +29,7 @@ class ContentsTest(unittest.TestCase):
 
     def check_notices(self, share: pathlib.Path) -> None:
         listed = re.findall(r"(?m)^([a-z]\S+) \S+=\S+$", (share / "doc" / "jangada" / "NOTICES").read_text())
-        for library in ("libc6", "librocksdb", "libgrpc", "libssl", "libboost", "libcli11", "nlohmann-json"):
+        for library in ("libc6", "librocksdb", "libgrpc", "libssl", "libcurl", "libboost", "libcli11", "nlohmann-json"):
             self.assertTrue(any(package.startswith(library) for package in listed), library)
         for package in listed:
             self.assertIn(b"copyright", (share / "doc" / package / "copyright").read_bytes().lower(), package)
@@ -89,6 +89,7 @@ class ContentsTest(unittest.TestCase):
             with tarfile.open(fileobj=io.BytesIO(blob(layer))) as tar:
                 tar.extractall(root)
         self.check_notices(root / "usr" / "share")
+        self.assertGreater((root / "etc/ssl/certs/ca-certificates.crt").read_text().count("BEGIN CERTIFICATE"), 50)
         config = json.loads(blob(manifest["config"]))["config"]
         self.assertEqual(config["User"], "10001:10001")
         self.assertNotIn(":0:", (root / "etc" / "passwd").read_text())
@@ -115,7 +116,7 @@ class ContentsTest(unittest.TestCase):
     def test_fetch_content_takes_the_client_library_only(self) -> None:
         project, build = self.folder / "project", self.folder / "build"
         write_fetching_project(project)
-        absent = ("RocksDB", "GTest", "Boost", "spdlog", "fmt", "CLI11", "yaml-cpp", "nlohmann_json")
+        absent = ("RocksDB", "GTest", "Boost", "spdlog", "fmt", "CLI11", "yaml-cpp")
         run("cmake", "-S", project, "-B", build, "-G", "Ninja", f"-DFETCHCONTENT_SOURCE_DIR_JANGADA={ROOT}",
             *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in absent))
         commands = run("ninja", "-C", build, "-t", "commands")
