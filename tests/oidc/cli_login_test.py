@@ -1,6 +1,7 @@
 """`jangada login` and `logout`, and the commands that use the session."""
 
 import json
+import pathlib
 import signal
 import stat
 import subprocess
@@ -10,6 +11,7 @@ import urllib.request
 
 from tests.fixture.closed_cluster import ADMIN
 from tests.fixture.identity_provider import IdentityProvider
+from tests.fixture.local_cluster import wait_until
 from tests.oidc.command_line_case import LIFETIME, CommandLineCase, line_of
 
 
@@ -117,9 +119,11 @@ class LoginTest(CommandLineCase):
         self.provider.changes["/device"] = {"expires_in": "1", "user_code": "\x1b[2J\nA"}
         errors = self.finish(self.start("login"), code=4)[1]
         self.assertRegex(errors, r"code \\u001b\[2J\\nA\njangada: the code has expired")
-        self.provider.changes = {}
+        self.provider.changes["/device"] = {"interval": 300}
         login = self.start("login")
         line_of(login.stderr)
+        state = pathlib.Path(f"/proc/{login.pid}/stat")
+        wait_until(lambda: ") S " in state.read_text(), 30, "the login to sleep")
         login.send_signal(signal.SIGINT)
         self.finish(login, code=130)
         self.assertEqual(list(self.sessions.glob("*.json")), [])

@@ -99,9 +99,10 @@ Result<oauth::TokenAnswer> RunDeviceFlow(const DeviceLogin& login) {
       // Only here, so that a signal ends the process at once while a request hangs.
       const StopSignal stop;
       std::cerr << std::exchange(instructions, "");
-      if (!stop.WaitFor(std::min(device.interval_us, device.expires_us - NowUs()))) {
-        return Error{ErrorCode::kShuttingDown, "the login was interrupted; nothing was stored"};
-      }
+      stop.WaitFor(std::min(device.interval_us, device.expires_us - NowUs()));
+    }
+    if (StopSignal::caught() != 0) {
+      return Error{ErrorCode::kShuttingDown, "the login was interrupted; nothing was stored"};
     }
     if (NowUs() >= device.expires_us) break;
     auto answer =

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/invalid.h"
+#include "base/oauth.h"
 #include "client/cli/login/session.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/settings/environment.h"
@@ -22,6 +23,16 @@ bool IsOtherClusterAtLoopback(const LoginSession& session, const Connection& con
   const Result<LoginView> node = AskForProvider(connection.bootstrap, {}, kAskMs);
   if (node.ok()) return node->issuer != session.node_issuer;
   return node.error().code == ErrorCode::kUnsupportedVersion;
+}
+
+/// From a file, a pipe, or standard input.
+Result<std::string> ReadClientSecret(const std::string& path) {
+  std::error_code ignored;
+  if (path != "-" && std::filesystem::is_regular_file(path, ignored)) {
+    return oauth::ReadSecretFile(path);
+  }
+  TRY_ASSIGN(const std::string secret, ReadPasswordFile(path, "client secret"));
+  return Trimmed(secret);
 }
 
 Status AddStoredSession(const Connection& connection, SecurityOptions* options) {
@@ -54,11 +65,11 @@ Status AddNamedTokenSource(const SecuritySettings& settings, bool may_block,
     return Invalid("--oidc-client-secret-file needs --oidc-client-id");
   }
   if (secret_file == "-" && !may_block) return Invalid("the client secret is standard input");
-  TRY_ASSIGN(const std::string secret, ReadPasswordFile(secret_file, "client secret"));
+  TRY_ASSIGN(const std::string secret, ReadClientSecret(secret_file));
   options->oidc = {.issuer = settings.oidc_issuer,
                    .token_url = settings.oidc_token_url,
                    .client_id = settings.oidc_client_id,
-                   .client_secret = Trimmed(secret),
+                   .client_secret = secret,
                    .scope = settings.oidc_scope,
                    .audience = settings.oidc_audience,
                    .ca_file = settings.oidc_ca};
