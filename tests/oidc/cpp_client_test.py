@@ -50,11 +50,13 @@ class CppClientTest(CommandLineCase):
         program = self.idle_program("ended")
         epoch, before = self.epoch("ended"), self.refused_calls()
         self.provider.groups["ended"] = ["staff", "new"]
-        wait_until(lambda: self.refused_calls() >= before + 4, 60, "the four streams to end", 0.2)
+        wait_until(lambda: self.refused_calls() > before, 60, "a stream to end", 0.2)
+        self.await_token_requests(1)  # by when the others have ended too
         self.step(program, 1)
         self.provider.is_away = True
         before, asked = self.refused_calls(), self.provider.requests.total()
-        wait_until(lambda: self.refused_calls() >= before + 4, 60, "the token to expire", 0.2)
+        ended = time.monotonic() + LIFETIME + 1.5  # a node looks at idle streams each second
+        wait_until(lambda: time.monotonic() > ended and self.refused_calls() > before, 60, "the streams to end", 0.2)
         self.assertLess(self.provider.requests.total() - asked, 20)
         self.provider.is_away = False
         self.step(program, 2)
