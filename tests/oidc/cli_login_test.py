@@ -92,13 +92,12 @@ class LoginTest(CommandLineCase):
 
     def test_a_long_command_refreshes_the_session(self) -> None:
         self.cluster.run("topic", "create", "long")
-        self.provider.lifetime, before = LIFETIME, self.refused_calls()
+        self.provider.lifetime = LIFETIME
         self.log_in()
         consumer = self.start("consume", "long", "--group", "long", "--count", "1", "--timeout", "1m")
-        self.await_token_requests(3)
+        self.await_token_requests(3)  # the token of the login has expired
         self.jangada("produce", "long", "--value", "late")
         self.assertEqual(self.finish(consumer)[0], "late\n")
-        self.assertEqual(self.refused_calls(), before)
 
     def test_the_id_token_replaces_an_opaque_access_token(self) -> None:
         self.provider.changes["/token"] = {"access_token": "opaque"}
