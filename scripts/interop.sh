@@ -8,9 +8,13 @@
 # cargo), in the version that tests/interop/clients pins. A client that cannot be installed here is a skip.
 #
 #   --allow-skip     a skip does not fail the run; it is printed as a skip all the same
-#   --feature NAME   only this feature (may be given several times); `queues` includes queues-shared and tools-queues
+#   --feature NAME   only this feature (may be given several times); `queues` includes queues-shared and tools-queues,
+#                    and `oidc` includes oidc-refusals, oidc-login and oidc-console
 #   --security       only the features of a closed cluster: TLS, SASL, client certificates, ACLs
 #   --no-matrix      leave the matrix in docs/kafka-clients.md as it is
+#
+# The features of `oidc` run against Keycloak, which mvn fetches. It needs Java 21 or later, in JAVA_HOME, PATH or
+# /usr/lib/jvm, and is a skip without. oidc-login and oidc-console need what scripts/setup.sh --browser installs.
 #
 # The matrix is written when whole clients ran: a run of one client replaces that client's column only, and a skip
 # leaves it blank. kafka-tools also writes build/interop/kafka-tools.md: what Kafka's own tools were asked, and what they

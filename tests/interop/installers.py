@@ -212,11 +212,12 @@ class MavenClient(Client):
     def fetch_jars(self):
         shutil.copy(self.source() / "pom.xml", self.folder)
         mark = self.folder / "installed.txt"
-        if not mark.exists() or mark.read_text() != self.version:
+        wanted = self.version + (self.source() / "pom.xml").read_text()
+        if not mark.exists() or mark.read_text() != wanted:
             shutil.rmtree(self.folder / "lib", ignore_errors=True)  # the jars of another version
             self.run("mvn", "-q", "-B", "dependency:copy-dependencies", f"-Dkafka.version={self.version}",
                      "-DoutputDirectory=lib")
-            mark.write_text(self.version)
+            mark.write_text(wanted)
 
 
 class JavaClient(MavenClient):

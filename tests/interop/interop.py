@@ -7,7 +7,8 @@ works and with one sentence on stderr if not. On stdout it may ask for help, a w
 stdin: `@kill-leader` kills the node that leads partition 0 of TOPIC (it is started again after the program).
 The feature `group` is played by several processes (see play_group), `example` is a pair of docs/examples (see
 examples.py), exactly_once.py and read_committed.py play those of transactions, lost_answers.py that of retries,
-queues.py that of a queue which all clients share, and secured.py those of a closed cluster. Python 3, standard library only.
+queues.py that of a queue which all clients share, secured.py those of a closed cluster, and oidc.py those of an
+identity provider. Python 3, standard library only.
 """
 
 import argparse
@@ -26,9 +27,11 @@ from tests.interop import exactly_once
 from tests.interop import examples
 from tests.fixture import harness
 from tests.interop import installers
+from tests.interop import keycloak
 from tests.interop import lost_answers
 from tests.interop import matrix
 from tests.interop import nearest_replica
+from tests.interop import oidc
 from tests.interop import queues
 from tests.interop import read_committed
 from tests.interop import secured
@@ -76,7 +79,9 @@ FEATURES = {
     "tools-queues": "`kafka-share-groups`, `kafka-console-share-consumer`, `kafka-groups`, `kafka-configs` for groups",
     "tools-lacking": "`kafka-delegation-tokens` says that there are none",
     **secured.FEATURES,
+    **oidc.FEATURES,
 }
+OF_OIDC = [*oidc.FEATURES, *oidc.OF_PEOPLE]
 OF_QUEUES = [*queues.FEATURES, "tools-queues"]
 
 
@@ -192,7 +197,7 @@ def play_client(stage, client, features, closed_stage=None):
             continue
         if feature in nearest_replica.FEATURES and client.name not in nearest_replica.CLIENTS:
             continue
-        if feature == queues.SHARED:  # after all clients: see play_together
+        if feature == queues.SHARED or feature in oidc.FEATURES:  # after all clients: see main
             continue
         started = time.monotonic()
         topic = f"{client.name.replace('.', '-')}-{feature}-{os.getpid()}"
@@ -236,11 +241,26 @@ def play_together(stage, programs):
     return result
 
 
+def play_with_keycloak(folder, programs, features):
+    """[(client, feature, "yes" or a sentence)], also of our own clients. Raises installers.Impossible."""
+    distribution = keycloak.Distribution("keycloak", folder / "keycloak")
+    distribution.install()
+    outcomes = []
+    try:
+        with keycloak.running(distribution) as server:
+            for outcome in oidc.play(server, programs, features):
+                outcomes.append(outcome)
+    except oidc.ERRORS as error:
+        harness.say(f"keycloak {keycloak.VERSION}: FAILED: {error}")
+        outcomes.append(("keycloak", oidc.STEADY, str(error)))
+    return outcomes
+
+
 def parse(words):
     parser = argparse.ArgumentParser(prog="interop.sh", description="Stock Kafka clients against three nodes.")
     parser.add_argument("clients", nargs="*", metavar="CLIENT")
     parser.add_argument("--allow-skip", action="store_true")
-    parser.add_argument("--feature", action="append", choices=FEATURES)
+    parser.add_argument("--feature", action="append", choices=[*FEATURES, *oidc.OF_PEOPLE])
     parser.add_argument("--security", action="store_true")
     parser.add_argument("--no-matrix", action="store_true")
     parser.add_argument("--list", action="store_true")
@@ -255,6 +275,10 @@ def parse(words):
         arguments.feature += OF_QUEUES
     if arguments.feature and set(arguments.feature) <= set(OF_QUEUES):
         arguments.clients = arguments.clients or [*queues.CLIENTS, "kafka-tools"]
+    if oidc.STEADY in (arguments.feature or []):
+        arguments.feature += OF_OIDC
+    if arguments.feature and set(arguments.feature) <= set(OF_OIDC):
+        arguments.clients = arguments.clients or list(oidc.CLIENTS)
     return arguments
 
 
@@ -267,12 +291,12 @@ def main(words):
     arguments = parse(words)
     if arguments.list:
         print("clients: ", " ".join(installers.CLIENTS))
-        print("features:", " ".join(FEATURES))
+        print("features:", " ".join([*FEATURES, *oidc.OF_PEOPLE]))
         return 0
     folder = ROOT / "build" / "interop"
     folder.mkdir(parents=True, exist_ok=True)
     features = [name for name in FEATURES if not arguments.feature or name in arguments.feature]
-    skipped, columns, workers = {}, {}, {}
+    skipped, columns, workers, bearers, others = {}, {}, {}, {}, {}
     with tempfile.TemporaryDirectory(prefix="jangada-interop-") as scratch, \
             harness.Cluster() as cluster, secured.Stage() as closed_stage:
         transcript = pathlib.Path(scratch) / "transcript.txt"
@@ -289,15 +313,25 @@ def main(words):
             columns[name] = {"version": client.version, "results": play_client(stage, client, features, closed_stage)}
             if name in queues.CLIENTS and queues.SHARED in features:
                 workers[name] = client.words
+            if name in oidc.CLIENTS:
+                bearers[name] = client.words
         if workers:
             result = play_together(stage, workers)
             for name in workers:
                 columns[name]["results"][queues.SHARED] = result
         written = transcript.read_text() if transcript.exists() else ""
+    of_oidc = [name for name in OF_OIDC if not arguments.feature or name in arguments.feature]
+    try:
+        for name, feature, result in play_with_keycloak(folder, bearers, of_oidc) if bearers and of_oidc else []:
+            (columns.get(name) or others.setdefault(name, {"results": {}}))["results"][feature] = result
+    except installers.Impossible as error:
+        skipped["keycloak"] = str(error)
+        harness.say(f"keycloak: SKIPPED: {error}")
     if not arguments.no_matrix and not arguments.feature:
         matrix.write(ROOT / "docs" / "kafka-clients.md", columns, FEATURES)
         if written:
             transcripts.write(folder / "kafka-tools.md", written)
+    columns |= others  # which are no Kafka clients, and so not in the matrix
     (folder / "results.json").write_text(json.dumps({"columns": columns, "skipped": skipped}, indent=1))
     passed = sum(result == matrix.WORKS for column in columns.values() for result in column["results"].values())
     failed = sum(result not in (matrix.WORKS, matrix.NOT_A_FEATURE)

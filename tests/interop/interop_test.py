@@ -13,8 +13,10 @@ from tests.interop import exactly_once
 from tests.interop import examples
 from tests.interop import installers
 from tests.interop import interop
+from tests.interop import keycloak
 from tests.interop import lost_answers
 from tests.interop import matrix
+from tests.interop import oidc
 from tests.interop import queues
 from tests.interop import transcripts
 
@@ -216,6 +218,46 @@ class QueuesTest(unittest.TestCase):
         arguments = interop.parse(["--feature", "queues"])
         self.assertEqual(set(arguments.feature), {"queues", "queues-shared", "tools-queues"})
         self.assertEqual(arguments.clients, ["java-4", "confluent-kafka", "franz-go", "kafka-tools"])
+
+
+class OidcTest(unittest.TestCase):
+    LINES = ["assigned", "acked 0", "acked 1", "got 1", "got 0", "reauthenticated 3", "broke 0"]
+
+    def judge(self, lines, stored=(0, 1)):
+        tally = oidc.Tally()
+        for line in lines:
+            tally.take(line)
+        tally.judge(stored, is_kafka=True)
+
+    def refused(self, sentence, *arguments):
+        with self.assertRaisesRegex(interop.Failed, sentence):
+            self.judge(*arguments)
+
+    def test_a_lost_or_repeated_record_is_seen(self):
+        self.judge(self.LINES)
+        self.refused("1 records are not in the log, the first: 0", self.LINES, [1])
+        self.refused("3 records are in the log, in place of 2", self.LINES, [0, 1, 1])
+        self.refused("1 records are not read, the first: 2", [*self.LINES, "acked 2"], [0, 1, 2])
+        self.refused("3 records are read, in place of 2", [*self.LINES, "got 1"])
+
+    def test_a_rebalance_or_a_new_connection_is_no_renewal(self):
+        self.refused("got its partitions 2 times", [*self.LINES, "assigned"])
+        self.refused("2 connections broke", [*self.LINES, "broke 2"])
+        self.refused("reauthenticated only 0 times", self.LINES[:5])
+
+    def test_an_old_java_is_passed_over_and_the_lack_of_a_new_one_is_a_skip(self):
+        with tempfile.TemporaryDirectory() as home, mock.patch.dict("os.environ", JAVA_HOME=home), \
+                mock.patch.object(keycloak, "LEAST_JAVA", 1000):
+            (pathlib.Path(home) / "release").write_text('JAVA_VERSION="1000.0.1"\n')
+            self.assertEqual(keycloak.java_home(), pathlib.Path(home))
+            (pathlib.Path(home) / "release").write_text('JAVA_VERSION="17.0.15"\n')
+            with self.assertRaisesRegex(installers.Impossible, "needs Java 1000 or later"):
+                keycloak.java_home()
+
+    def test_the_feature_includes_refusals_and_people_and_installs_only_their_clients(self):
+        arguments = interop.parse(["--feature", "oidc"])
+        self.assertEqual(set(arguments.feature), {"oidc", "oidc-refusals", "oidc-login", "oidc-console"})
+        self.assertEqual(arguments.clients, ["java-3.9", "java-4", "confluent-kafka", "franz-go"])
 
 
 class ExamplesTest(unittest.TestCase):

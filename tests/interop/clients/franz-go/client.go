@@ -325,6 +325,7 @@ func main() {
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
 		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,
 		"share":          share,
+		"steady":         steady,
 		"produce-none":   produceWith(kgo.NoCompression()),
 		"produce-gzip":   produceWith(kgo.GzipCompression()),
 		"produce-snappy": produceWith(kgo.SnappyCompression()),

@@ -1,0 +1,93 @@
+"""A person logs in at Keycloak's own pages, in headless Chromium. oidc.py runs this with a Python that has Selenium.
+
+The argument is the feature, and stdin has the Scene as JSON. It prints a summary, or fails with an exception.
+"""
+
+import contextlib
+import dataclasses
+import json
+import os
+import re
+import subprocess
+import sys
+import time
+import unittest
+
+from tests.server.console.browser import Browser, Keys
+
+check = unittest.TestCase()
+
+
+@dataclasses.dataclass
+class Scene:
+    """The person's group may read the topic shop.NAME, and may not see hidden.NAME."""
+
+    name: str
+    password: str
+    group: str
+    issuer: str
+    token_seconds: int
+    folder: str
+    console: str
+    command: list[str]  # without credentials
+
+    def fill_in_the_form(self, page: Browser) -> None:
+        page.find('//input[@id="username"]').send_keys(self.name)
+        page.find('//input[@id="password"]').send_keys(self.password, Keys.ENTER)
+
+    def run(self, *words: str, code: int = 0) -> str:
+        done = subprocess.run([*self.command, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              timeout=60, check=False)
+        check.assertEqual(done.returncode != 0, code != 0, f"jangada {' '.join(words)}: {done.stderr}")
+        return done.stderr if code else done.stdout
+
+
+def log_in(scene: Scene, page: Browser) -> str:
+    os.environ["XDG_STATE_HOME"] = f"{scene.folder}/state"
+    scene.run("whoami", code=1)
+    with subprocess.Popen(["timeout", "120", *scene.command, "login"], stdin=subprocess.DEVNULL, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as login:
+        try:
+            while not (url := re.search(re.escape(scene.issuer) + r"/\S+user_code=[\w-]+", login.stdout.readline())):
+                check.assertIsNone(login.poll(), "jangada login printed no address")
+            page.driver.get(url.group())
+            scene.fill_in_the_form(page)
+            page.find('//*[@name="accept"]').click()
+            said = login.stdout.read()
+            check.assertEqual(login.wait(), 0, said)
+        finally:
+            login.terminate()
+    who = json.loads(scene.run("whoami", "-o", "json"))
+    check.assertEqual((who["principal"], who["groups"]), (f"User:oidc:{scene.name}", [f"Group:oidc:{scene.group}"]))
+    time.sleep(scene.token_seconds)  # the first token expires
+    check.assertEqual(scene.run("consume", f"shop.{scene.name}"), "a payment\n")
+    scene.run("consume", f"hidden.{scene.name}", code=1)
+    scene.run("logout")
+    scene.run("whoami", code=1)
+    return f"{who['principal']} logged in, read with a renewed token, and logged out"
+
+
+def use_the_console(scene: Scene, page: Browser) -> str:
+    page.driver.get(f"{scene.console}#/topics")
+    page.find('//a[@id="sign-in"]').click()
+    scene.fill_in_the_form(page)
+    page.expect_all("#user", [f"oidc:{scene.name}"])
+    page.expect("td", f"shop.{scene.name}")
+    check.assertNotIn("hidden.", page.texts("main")[0])
+    time.sleep(scene.token_seconds)  # the first token expires
+    page.press(f"shop.{scene.name}")
+    page.expect(".record", "a payment")
+    page.driver.get(f"{scene.console}#/me")
+    page.expect("[aria-label=groups]", f"oidc:{scene.group}")
+    page.press("Sign out")
+    page.find('//*[@id="kc-logout"]').click()
+    page.expect_all("h1", ["Signed out"])
+    page.driver.get(scene.console)
+    page.find('//a[@id="sign-in"]').click()
+    page.find('//input[@id="password"]')  # Keycloak's own session has ended too
+    return f"oidc:{scene.name} signed in, read with a renewed token, and signed out"
+
+
+if __name__ == "__main__":
+    with contextlib.closing(Browser()) as browser:
+        print({"oidc-login": log_in, "oidc-console": use_the_console}[sys.argv[1]](Scene(**json.load(sys.stdin)), browser))
