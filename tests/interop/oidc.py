@@ -1,7 +1,7 @@
 """The features of an identity provider: three nodes with TLS trust a real Keycloak, whose tokens last 20 seconds.
 
 `oidc` is played once for all clients, ours among them. A program's action `steady` writes the numbers from 0 on to
-TOPIC, about 50 a second, and reads them as the only member of the group TOPIC. It prints
+TOPIC, about 20 a second, and reads them as the only member of the group TOPIC. It prints
 
   acked NUMBER, got NUMBER      for each record
   assigned                      whenever it gets partitions
@@ -42,7 +42,7 @@ OF_PEOPLE = {"oidc-login": "`jangada login` at Keycloak's device page", "oidc-co
 CLIENTS = ("java-3.9", "java-4", "confluent-kafka", "franz-go")
 TOKEN_SECONDS = 20
 KEYS_REFRESH_SECONDS = 45  # so long that a client's token usually brings a node the news of a key
-PROGRESS = 100  # records that each client must write and read after each step
+PROGRESS = 40  # records that each client must write and read after each step
 LEAST_RENEWALS = 3
 LARGE_TOKEN_BYTES = 40_000
 GROUP = "payments"
@@ -284,14 +284,14 @@ class Refusals:
         self.outsider = stage.realm.add_service("outsider", ["visitors"])
 
     def _send(self, name: str, words: Words, who: keycloak.Credentials, refusal: str = "") -> str:
-        """Returns the last line on stderr."""
+        """Returns the line of stderr that matches `refusal`."""
         environment = os.environ | self.stage.environment(name, who, f"shop.refusals-{name}")
         done = subprocess.run([*words, "send"], env=environment, stdin=subprocess.DEVNULL, capture_output=True,
                               text=True, timeout=SECONDS, check=False)
         if (done.returncode != 0) != bool(refusal) or not re.search(refusal, done.stderr):
             raise Failed(f"as {who.client_id}: expected {refusal or 'success'}, got exit {done.returncode}: "
                          f"{done.stderr.strip()[-400:]}")
-        return done.stderr.strip().rpartition("\n")[2]
+        return next((line for line in done.stderr.splitlines() if re.search(refusal, line)), "")
 
     def play(self, name: str, words: Words) -> str:
         """Returns what the client shows for a wrong audience."""

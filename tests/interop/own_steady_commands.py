@@ -37,7 +37,7 @@ def main() -> None:
         for number in itertools.count():
             if producer.poll() is not None or consumer.poll() is not None:
                 sys.exit(1)  # the command has said why
-            if select.select([sys.stdin], [], [], 0.02)[0]:
+            if select.select([sys.stdin], [], [], 0.05)[0]:
                 break
             print(number, file=producer.stdin)
         producer.stdin.close()

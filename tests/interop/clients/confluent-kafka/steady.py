@@ -55,7 +55,7 @@ def main(connection: dict[str, str]) -> None:
         producer.poll(0)
         for message in consumer.consume(500, 0):
             report("got", message.error(), message)
-        time.sleep(0.02)
+        time.sleep(0.05)
     print("reauthenticated", counter.reauthentications)
     print("broke", sum(counter.disconnects.values()))
     consumer.close()

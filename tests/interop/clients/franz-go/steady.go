@@ -65,7 +65,7 @@ func steady() {
 			check(err == nil, "a record was not taken: %v", err)
 			fmt.Println("acked", number)
 		})
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond)
 	}
 	check(both.Flush(endless) == nil, "the last records were not taken")
 	eventually(func() bool { return got.Load() >= int64(sent) }, "the last records did not come")

@@ -32,7 +32,7 @@ class Steady implements ConsumerRebalanceListener {
   }
 
   void report() throws Exception {
-    Thread.sleep(20);
+    Thread.sleep(50);
     while (!unanswered.isEmpty() && unanswered.peek().isDone()) {
       unanswered.remove().get();
       System.out.println("acked " + acked++);
