@@ -46,7 +46,7 @@ def java_home() -> pathlib.Path:
 
 
 class Distribution(installers.Client):
-    """Keycloak, unpacked and built for a database in memory, which halves the time of a start."""
+    """Keycloak, unpacked and built for a database in memory, so that a start need not build it."""
 
     def home(self) -> pathlib.Path:
         return self.folder / f"keycloak-{VERSION}"
@@ -187,12 +187,14 @@ class Realm:
                                "attributes": {"oauth2.device.authorization.grant.enabled": "true"},
                                "protocolMappers": mappers()}])
 
-    def add_web_client(self, client_id: str, urls: Sequence[str]) -> str:
+    def add_console_client(self, client_id: str, urls: Sequence[str]) -> str:
         """Returns the secret. The client must use PKCE."""
         secret = secrets.token_hex(16)
-        self._import(clients=[{"clientId": client_id, "secret": secret, "redirectUris": [f"{url}/*" for url in urls],
-                               "attributes": {"pkce.code.challenge.method": "S256", "post.logout.redirect.uris": "+"},
-                               "protocolMappers": mappers()}])
+        attributes = {"pkce.code.challenge.method": "S256",
+                      "post.logout.redirect.uris": "##".join(f"{url}/signed-out" for url in urls)}
+        self._import(clients=[{"clientId": client_id, "secret": secret,
+                               "redirectUris": [f"{url}/oidc-callback" for url in urls],
+                               "attributes": attributes, "protocolMappers": mappers()}])
         return secret
 
     def signing_key(self) -> Json:

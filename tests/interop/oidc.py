@@ -38,7 +38,7 @@ FEATURES = {
     STEADY: "OAUTHBEARER with Keycloak, while tokens expire and its keys are rotated",
     REFUSALS: "OAUTHBEARER: a token of 40 KB is taken; a wrong audience and a missing group are refused",
 }
-OF_PEOPLE = {"oidc-login": "`jangada login` at Keycloak's device page", "oidc-console": "the console's sign-in"}
+OF_PEOPLE = ("oidc-login", "oidc-console")  # no Kafka client plays them, so they are not in the matrix
 CLIENTS = ("java-3.9", "java-4", "confluent-kafka", "franz-go")
 TOKEN_SECONDS = 20
 KEYS_REFRESH_SECONDS = 45  # so long that a client's token usually brings a node the news of a key
@@ -119,7 +119,7 @@ class Stage(contextlib.ExitStack):
         self.cluster = cluster = ClosedCluster()
         realm.add_device_client("jangada-cli")
         consoles = [f"http://{address}" for address in cluster.addresses("http").split(",")]
-        secret_file = self.file("console.secret", realm.add_web_client("jangada-console", consoles))
+        secret_file = self.file("console.secret", realm.add_console_client("jangada-console", consoles))
         cluster.settings = [
             f"oidc.issuer={realm.issuer}", f"oidc.audience={keycloak.AUDIENCE}",
             "oidc.principal_claim=preferred_username", f"oidc.keys_refresh_ms={KEYS_REFRESH_SECONDS * 1000}",
@@ -231,7 +231,7 @@ class Traffic(contextlib.ExitStack):
 
 
 def rotate_under(traffic: Traffic) -> collections.Counter[str]:
-    """Rotates as Keycloak's manual advises. Returns how many tokens of the old key each program has fetched."""
+    """Adds a key, and later withdraws the old one. Returns how many tokens of that each program has fetched."""
     stage, realm = traffic.stage, traffic.stage.realm
     lasting = realm.add_service("lasting", token_seconds=3600)
     old_key, old_token = realm.signing_key(), lasting.token()
@@ -321,6 +321,8 @@ def play_person(stage: Stage, feature: str) -> str:
                           input=json.dumps(scene), capture_output=True, timeout=SECONDS, check=False)
     if done.returncode != 0:
         raise Failed(done.stderr.strip()[-600:])
+    if feature == "oidc-login" and not stage.realm.events("REVOKE_GRANT", "jangada-cli"):
+        raise Failed("jangada logout did not revoke its refresh token")
     stage.check_logs()
     return done.stdout.strip()
 

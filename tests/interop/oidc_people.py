@@ -14,6 +14,7 @@ import time
 import unittest
 
 from tests.server.console.browser import Browser, Keys
+from tests.server.console.sign_in_steps import sign_in, sign_out
 
 check = unittest.TestCase()
 
@@ -35,16 +36,16 @@ class Scene:
         page.find('//input[@id="username"]').send_keys(self.name)
         page.find('//input[@id="password"]').send_keys(self.password, Keys.ENTER)
 
-    def run(self, *words: str, code: int = 0) -> str:
+    def run(self, *words: str, fails: bool = False) -> str:
         done = subprocess.run([*self.command, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,
                               timeout=60, check=False)
-        check.assertEqual(done.returncode != 0, code != 0, f"jangada {' '.join(words)}: {done.stderr}")
-        return done.stderr if code else done.stdout
+        check.assertEqual(done.returncode != 0, fails, f"jangada {' '.join(words)}: {done.stderr}")
+        return done.stdout
 
 
 def log_in(scene: Scene, page: Browser) -> str:
     os.environ["XDG_STATE_HOME"] = f"{scene.folder}/state"
-    scene.run("whoami", code=1)
+    scene.run("whoami", fails=True)
     with subprocess.Popen(["timeout", "120", *scene.command, "login"], stdin=subprocess.DEVNULL, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as login:
         try:
@@ -61,17 +62,14 @@ def log_in(scene: Scene, page: Browser) -> str:
     check.assertEqual((who["principal"], who["groups"]), (f"User:oidc:{scene.name}", [f"Group:oidc:{scene.group}"]))
     time.sleep(scene.token_seconds)  # the first token expires
     check.assertEqual(scene.run("consume", f"shop.{scene.name}"), "a payment\n")
-    scene.run("consume", f"hidden.{scene.name}", code=1)
+    scene.run("consume", f"hidden.{scene.name}", fails=True)
     scene.run("logout")
-    scene.run("whoami", code=1)
+    scene.run("whoami", fails=True)
     return f"{who['principal']} logged in, read with a renewed token, and logged out"
 
 
 def use_the_console(scene: Scene, page: Browser) -> str:
-    page.driver.get(f"{scene.console}#/topics")
-    page.find('//a[@id="sign-in"]').click()
-    scene.fill_in_the_form(page)
-    page.expect_all("#user", [f"oidc:{scene.name}"])
+    check.assertEqual(sign_in(page, f"{scene.console}#/topics", scene.fill_in_the_form), f"oidc:{scene.name}")
     page.expect("td", f"shop.{scene.name}")
     check.assertNotIn("hidden.", page.texts("main")[0])
     time.sleep(scene.token_seconds)  # the first token expires
@@ -79,15 +77,12 @@ def use_the_console(scene: Scene, page: Browser) -> str:
     page.expect(".record", "a payment")
     page.driver.get(f"{scene.console}#/me")
     page.expect("[aria-label=groups]", f"oidc:{scene.group}")
-    page.press("Sign out")
-    page.find('//*[@id="kc-logout"]').click()
-    page.expect_all("h1", ["Signed out"])
-    page.driver.get(scene.console)
-    page.find('//a[@id="sign-in"]').click()
-    page.find('//input[@id="password"]')  # Keycloak's own session has ended too
+    sign_out(page, lambda _: page.find('//*[@id="kc-logout"]').click())
+    sign_in(page, scene.console, scene.fill_in_the_form)  # Keycloak asks again, so its own session has ended too
     return f"oidc:{scene.name} signed in, read with a renewed token, and signed out"
 
 
 if __name__ == "__main__":
+    play = {"oidc-login": log_in, "oidc-console": use_the_console}[sys.argv[1]]
     with contextlib.closing(Browser()) as browser:
-        print({"oidc-login": log_in, "oidc-console": use_the_console}[sys.argv[1]](Scene(**json.load(sys.stdin)), browser))
+        print(play(Scene(**json.load(sys.stdin)), browser))
