@@ -320,7 +320,7 @@ def play_person(stage: Stage, feature: str) -> str:
     done = subprocess.run(["/usr/bin/python3", "-m", "tests.interop.oidc_people", feature], cwd=harness.ROOT, text=True,
                           input=json.dumps(scene), capture_output=True, timeout=SECONDS, check=False)
     if done.returncode != 0:
-        raise Failed(done.stderr.strip()[-600:])
+        raise Failed(done.stderr.rpartition("AssertionError: ")[2].strip()[:1000])
     if feature == "oidc-login" and not stage.realm.events("REVOKE_GRANT", "jangada-cli"):
         raise Failed("jangada logout did not revoke its refresh token")
     stage.check_logs()
