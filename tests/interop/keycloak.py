@@ -11,6 +11,7 @@ import pathlib
 import re
 import secrets
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -20,7 +21,7 @@ import urllib.request
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from tests.fixture.local_cluster import ENDS_WITH_US, wait_until
+from tests.fixture.local_cluster import wait_until
 from tests.interop import installers
 from tests.interop.program import Failed
 
@@ -28,6 +29,8 @@ VERSION = "26.7.3"
 LEAST_JAVA = 21
 START_SECONDS = 300
 JAVA_OPTIONS = "-Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.net.preferIPv4Stack=true"
+# Java runs as a child of kc.sh, which passes on SIGTERM but would leave it behind after SIGKILL.
+ENDS_WITH_US = ("setpriv", "--pdeathsig", "TERM")
 AUDIENCE = "jangada"
 Json = dict[str, Any]
 
@@ -118,7 +121,7 @@ def running(distribution: Distribution) -> Iterator[Server]:
             process = subprocess.Popen(
                 [*ENDS_WITH_US, home / "bin" / "kc.sh", "start", "--optimized", "--cache=local", f"--hostname={url}",
                  "--http-enabled=true", "--http-host=127.0.0.1", f"--http-port={port}"],
-                env=os.environ | environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+                env=os.environ | environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output, process_group=0)
 
         def serves() -> str | None:
             if process.poll() is not None:
@@ -130,7 +133,8 @@ def running(distribution: Distribution) -> Iterator[Server]:
             wait_until(serves, START_SECONDS, "Keycloak to serve", pause_seconds=1)
             yield Server(url, admin)
         finally:
-            process.kill()
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
             process.wait()
 
 

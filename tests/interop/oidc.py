@@ -6,7 +6,7 @@ TOPIC, about 20 a second, and reads them as the only member of the group TOPIC. 
   acked NUMBER, got NUMBER      for each record
   assigned                      whenever it gets partitions
 
-When a line comes on stdin it stops writing, reads the rest and ends. A Kafka client then prints what its library counted:
+When a line comes on stdin it stops writing, reads the rest and ends. A Kafka client then prints its own counts:
 
   reauthenticated COUNT
   broke COUNT                   connections that failed, or that a node closed

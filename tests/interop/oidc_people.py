@@ -68,6 +68,13 @@ def log_in(scene: Scene, page: Browser) -> str:
     return f"{who['principal']} logged in, read with a renewed token, and logged out"
 
 
+def confirm_if_asked(page: Browser) -> None:
+    """The console also revokes its refresh token. If that comes first, Keycloak has no session left to ask about."""
+    shown = page.find('//*[@id="kc-logout" or self::h1[. = "Signed out"]]')
+    if shown.tag_name != "h1":
+        shown.click()
+
+
 def use_the_console(scene: Scene, page: Browser) -> str:
     check.assertEqual(sign_in(page, f"{scene.console}#/topics", scene.fill_in_the_form), f"oidc:{scene.name}")
     page.expect("td", f"shop.{scene.name}")
@@ -77,7 +84,7 @@ def use_the_console(scene: Scene, page: Browser) -> str:
     page.expect(".record", "a payment")
     page.driver.get(f"{scene.console}#/me")
     page.expect("[aria-label=groups]", f"oidc:{scene.group}")
-    sign_out(page, lambda _: page.find('//*[@id="kc-logout"]').click())
+    sign_out(page, confirm_if_asked)
     sign_in(page, scene.console, scene.fill_in_the_form)  # Keycloak asks again, so its own session has ended too
     return f"oidc:{scene.name} signed in, read with a renewed token, and signed out"
 
