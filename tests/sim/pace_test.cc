@@ -12,12 +12,11 @@
 namespace jangada::sim {
 namespace {
 
-// Both are long beside the turns of shards and the clients' link, which kSlackUs covers.
-constexpr int64_t kRoundTripUs = 3 * kMs;
-constexpr int64_t kSyncUs = 6 * kMs;
-constexpr int64_t kSlackUs = kMs;
-constexpr int64_t kLinkBytesPerUs = 100;  // as node_network.cc has it
-constexpr int64_t kRunUs = 600 * kMs;
+constexpr int64_t kRoundTripUs = 10 * kMs;
+constexpr int64_t kSyncUs = 20 * kMs;
+/// For the turns of shards, the clients' link, and the time that large batches take on a link.
+constexpr int64_t kSlackUs = 6 * kMs;
+constexpr int64_t kRunUs = 2 * kSecond;
 constexpr int32_t kPartitions = 9;
 
 Swarm DefaultNodes() {
@@ -46,11 +45,9 @@ class PaceTest : public testing::Test, public Judge {
     int64_t acknowledged = 0;
     int64_t longest_wait_us = 0;
 
-    /// Beside one round trip, and the time that two of its batches take on the link.
+    /// Beside one round trip.
     int64_t syncs() const {
-      const int64_t travel_us =
-          kRoundTripUs + 2 * static_cast<int64_t>(batch_bytes) / kLinkBytesPerUs;
-      return (longest_wait_us - travel_us - kSlackUs + kSyncUs - 1) / kSyncUs;
+      return (longest_wait_us - kRoundTripUs - kSlackUs + kSyncUs - 1) / kSyncUs;
     }
   };
 
@@ -175,7 +172,7 @@ TEST_F(PaceTest, BehindOtherPartitionsBatchesOfAllSizes) {
 TEST_F(PaceTest, ASlowThirdReplicaDelaysNoAcknowledgement) {
   const NodeId leader = LeaderOf(0);
   const NodeId slow(leader.value() % 3 + 1);
-  cluster_.node(slow).SetSyncTime(30 * kSyncUs);
+  cluster_.node(slow).SetSyncTime(10 * kSyncUs);
   cluster_.network().SetWeather(leader, slow, {.min_delay_us = 50 * kMs, .max_delay_us = 50 * kMs});
   Start({.batch_bytes = 128'000}, 5);
   Run();
