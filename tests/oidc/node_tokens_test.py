@@ -12,8 +12,17 @@ import unittest
 import uuid
 
 import grpc
-from jangada.v1 import auth_pb2, auth_pb2_grpc, common_pb2, group_pb2, group_pb2_grpc, log_pb2, log_pb2_grpc
-from jangada.v1 import queue_pb2, queue_pb2_grpc
+from jangada.v1 import (
+    auth_pb2,
+    auth_pb2_grpc,
+    common_pb2,
+    group_pb2,
+    group_pb2_grpc,
+    log_pb2,
+    log_pb2_grpc,
+    queue_pb2,
+    queue_pb2_grpc,
+)
 
 from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
 from tests.fixture.identity_provider import IdentityProvider, base64url, signing_input
@@ -42,8 +51,8 @@ class TokensTest(unittest.TestCase):
         cls.cluster.allow(Identity("Group:oidc:shop"), "--producer", "--consumer", "--topic", "orders", "--group", "*")
 
     def kafka(self):
-        connection = KafkaConnection(self.cluster.address(1, "kafka"), Identity(ca_file=self.cluster.ca_file).ssl_context())
-        return self.enterContext(contextlib.closing(connection))
+        context = Identity(ca_file=self.cluster.ca_file).ssl_context()
+        return self.enterContext(contextlib.closing(KafkaConnection(self.cluster.address(1, "kafka"), context)))
 
     def shop(self, seconds=300, subject="alice"):
         return self.provider.token(subject, groups=["shop"], exp=time.time() + seconds)
@@ -63,7 +72,8 @@ class TokensTest(unittest.TestCase):
 
     def test_a_token_names_its_client_and_its_groups(self):
         me = who_am_i(self.channel, self.shop())
-        self.assertEqual((me.principal, me.groups, me.authenticated_by), ("User:oidc:alice", ["Group:oidc:shop"], "token"))
+        self.assertEqual((me.principal, me.groups, me.authenticated_by),
+                         ("User:oidc:alice", ["Group:oidc:shop"], "token"))
         self.assertTrue(200_000 < me.expires_in_ms <= 300_000, me)
         self.assertEqual(outcome(self.channel, self.bare.token("bob")), "User:bob")
         login = auth_pb2_grpc.AuthStub(self.channel).DescribeLogin(auth_pb2.DescribeLoginRequest(), timeout=PATIENCE)
@@ -81,10 +91,11 @@ class TokensTest(unittest.TestCase):
         provider, now = self.provider, time.time()
         key, claims = provider.keys[0], provider.claims("alice")
         keyed = signing_input({"alg": "HS256", "kid": key.kid}, claims)
+        keyed += "." + base64url(hmac.digest(key.public_pem(), keyed.encode(), hashlib.sha256))
         head, _, signature = provider.token("alice").split(".")
         causes = {
             "algorithm is 'none'": signing_input({"alg": "none"}, claims) + ".",
-            "algorithm is 'HS256'": f"{keyed}.{base64url(hmac.digest(key.public_pem(), keyed.encode(), hashlib.sha256))}",
+            "algorithm is 'HS256'": keyed,
             "issuer is 'https://else.example'": provider.token("alice", iss="https://else.example"),
             "audience is 'account'": provider.token("alice", aud="account"),
             "has expired": provider.token("alice", exp=now - 1),
@@ -110,8 +121,8 @@ class TokensTest(unittest.TestCase):
         self.assertRegex(outcome(self.channel, self.bare.token(ADMIN.removeprefix("User:"))), "^UNAUTHENTICATED")
 
     def test_no_local_user_gets_a_tokens_name(self):
-        password = self.cluster.with_password("x").password_file
-        ran = self.cluster.run_as(self.cluster.admin, "user", "create", "oidc:eve", "--new-password-file", str(password))
+        password = str(self.cluster.with_password("x").password_file)
+        ran = self.cluster.run_as(self.cluster.admin, "user", "create", "oidc:eve", "--new-password-file", password)
         self.assertIn("belong to an identity provider", ran.stderr)
 
     def test_expired_tokens_are_no_guesses(self):
