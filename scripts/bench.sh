@@ -6,7 +6,7 @@
 #   --against kafka   Apache Kafka 4.4.0 from Maven Central, three nodes each, on the disk and on a memory disk;
 #                     prints one table of ratios, aims and verdicts (--against kafka --help)
 #   --only everyday   in place of that table, one of the loads that services bring: small requests, many clients, Java
-#     --tls           with TLS and SCRAM on both systems, between nodes too
+#     --tls           with logins and TLS on both systems, between nodes too
 #     --slow          with a round trip of 1 ms between nodes, and 2 ms for each sync
 #   --only queues     only the rows of queues: Java's share consumers in bulk, and with one record at a time
 #

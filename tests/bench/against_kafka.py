@@ -205,7 +205,7 @@ class Comparison:
         print(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}: three nodes, 3 replicas, records of "
               f"1 KiB unless named; medians of {options.rounds} times {options.seconds:g} s.")
         if options.tls:
-            print("Clients log in by SCRAM-SHA-512, and all connections have TLS.")
+            print("All connections have TLS. Java logs in by SCRAM-SHA-512, librdkafka by PLAIN, gRPC by certificate.")
         if options.slow:
             print(f"A round trip between nodes takes {comparison_table.shown(figures, PLAIN, 'round trip')} ms, and a "
                   f"sync {comparison_table.shown(figures, PLAIN, 'sync')} ms.")
@@ -247,7 +247,7 @@ def parse_options() -> argparse.Namespace:
     add("--only", choices=comparison_table.ROWS_ALONE,
         help="the rows of transactions or of queues alone; or in place of all rows those of everyday loads, with "
              "default retention")
-    add("--tls", action="store_true", help="everyday loads with TLS and SCRAM, between nodes too")
+    add("--tls", action="store_true", help="everyday loads with logins and TLS, between nodes too")
     add("--slow", action="store_true", help="everyday loads with 1 ms between nodes, there and back, and 2 ms a sync")
     add("--loads", default="", metavar="PATTERN", help="only the everyday loads whose titles match: 'Java|keyed'")
     add("--extras", action="store_true", help="also failover, start and idle processor")

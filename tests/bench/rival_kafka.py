@@ -22,6 +22,7 @@ NODES = (1, 2, 3)
 # What Kafka's own start script gives its brokers.
 BROKER_JVM = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:MaxInlineLevel=15",
               "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true")
+JAAS = "listener.name.clients.{}.sasl.jaas.config=org.apache.kafka.common.security"
 TOOL_JVM = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")  # starts sooner
 
 
@@ -158,8 +159,9 @@ class Kafka:
             (own / "keystore.pem").write_text((own / "tls.key").read_text() + (own / "tls.crt").read_text())
             lines += ["ssl.keystore.type=PEM", f"ssl.keystore.location={own}/keystore.pem", "ssl.truststore.type=PEM",
                       f"ssl.truststore.location={own}/ca.crt", "listener.name.nodes.ssl.client.auth=required",
-                      "sasl.enabled.mechanisms=SCRAM-SHA-512", "listener.name.clients.scram-sha-512.sasl.jaas.config="
-                      "org.apache.kafka.common.security.scram.ScramLoginModule required;"]
+                      "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN",
+                      f"{JAAS.format('scram-sha-512')}.scram.ScramLoginModule required;",
+                      f'{JAAS.format("plain")}.plain.PlainLoginModule required user_{USER}="{PASSWORD}";']
         return "".join(f"{line}\n" for line in lines)
 
     def tool(self, main: str, *arguments: str | pathlib.Path) -> None:
