@@ -17,6 +17,7 @@ namespace {
 
 constexpr int kStopPollMs = 100;
 constexpr size_t kMaxQuotedBytes = 300;
+constexpr const char* kTrustAdvice = "; give its authority as oidc.ca_file or --oidc-ca";
 
 template <auto kFree>
 struct Free {
@@ -130,7 +131,8 @@ Result<Reply> Send(const Request& request, const Settings& settings) {
   if (outcome != CURLE_OK) {
     const char* cause = why.front() != '\0' ? why.data() : curl_easy_strerror(outcome);
     return Error{ErrorCode::kUnavailable,
-                 Quoted(request.url) + " cannot be reached (" + Printable(cause) + ")"};
+                 Quoted(request.url) + " cannot be reached (" + Printable(cause) + ")" +
+                     (outcome == CURLE_PEER_FAILED_VERIFICATION ? kTrustAdvice : "")};
   }
   int64_t status = 0;
   curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &status);

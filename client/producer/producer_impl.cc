@@ -319,9 +319,11 @@ void Producer::Impl::Pump(Partition* partition) {
   } else if (const auto gone = Gone(*partition)) {
     queue.GiveUpWaiting(*gone);
   } else if (!queue.empty()) {
+    const std::string why = core_.metadata.TroubleOf(partition->where.topic);
     queue.NoteTrouble({ErrorCode::kUnavailable, "no leader is known for partition " +
                                                     std::to_string(partition->where.partition) +
-                                                    " of '" + partition->where.topic + "'"});
+                                                    " of '" + partition->where.topic + "'" +
+                                                    (why.empty() ? "" : ": " + why)});
     core_.metadata.Want(partition->where.topic);
   }
   Deliver(partition);

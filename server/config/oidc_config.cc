@@ -188,6 +188,7 @@ void CheckOidc(Config& config, std::vector<std::string>& problems) {
   if (!config.security.authentication) {
     problems.emplace_back("oidc.issuer: needs `security.authentication: true`.");
   }
+  std::ranges::replace(config.oidc.scopes, ',', ' ');  // as a list in the file has them
   CheckIssuers(config.oidc, problems);
   CheckSuperGroups(config, problems);
   CheckConsoleOptions(config.oidc, problems);

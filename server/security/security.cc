@@ -128,6 +128,12 @@ Result<std::string> Security::PrincipalOfToken(const Caller& from, std::string_v
                                                int64_t age_ms) {
   const StatePtr state = impl_->state.load();
   if (!state) return NotLoaded();
+  if (token.starts_with("eyJ")) {  // as every JWT does
+    return impl_->Failed(
+        from, "",
+        oidc::Grant::Refusal("node " + std::to_string(impl_->options.node_id) +
+                             " trusts no identity provider; set oidc.issuer on every node"));
+  }
   const Result<std::string> user =
       impl_->tokens.Verify(state, token, impl_->writer.WallNowMs() - age_ms);
   if (user.ok()) return UserPrincipal(*user);
@@ -216,6 +222,9 @@ std::string Security::WhyUnmatched(const Acl& acl) const {
            (issuers.empty() ? "" : " or Group:" + issuers.front().prefix + "NAME");
   }
   if (const auto mistake = impl_->SubjectMistake(acl.principal)) return *mistake;
+  if (impl_->token_names.LooksLikePattern(acl.principal)) {
+    return "'" + acl.principal + "' is no pattern; only User:* stands for several, so name a group";
+  }
   if (AddressRange::Parse(acl.host)) {
     if (acl.set_as_range || acl.permission == Permission::kDeny) return "";
     return "it was stored before the cluster knew ranges; set it again, or delete it";
@@ -231,8 +240,11 @@ Status Security::CheckNewAcl(const Acl& acl) const {
   stored.set_as_range = true;
   std::string why = WhyUnmatched(stored);
   // Kafka stores allows for host names and for other types of principals, which open nothing.
+  // With a provider, such an allow for a group is a slip.
+  const bool is_slip = trusts_providers() && (acl.principal.starts_with(kGroupType) ||
+                                              impl_->token_names.LooksLikePattern(acl.principal));
   const bool as_in_kafka =
-      acl.permission == Permission::kAllow && !impl_->SubjectMistake(acl.principal) &&
+      acl.permission == Permission::kAllow && !is_slip && !impl_->SubjectMistake(acl.principal) &&
       (acl.host.find('/') == std::string::npos || AddressRange::Parse(acl.host));
   if (why.empty() || as_in_kafka) return {};
   return Error{ErrorCode::kInvalidArgument, std::move(why)};

@@ -113,7 +113,7 @@ class KeysTest(unittest.TestCase):
         own_token.write_text("first\r\n", encoding="utf-8-sig")
         self.cluster.settings = [*api_server.settings(), "oidc.prefix=k8s:", f"oidc.bearer_token_file={own_token}"]
         self.start("oidc.keys_refresh_ms=1000")
-        self.await_status("certificate")
+        self.await_status("certificate", "oidc.ca_file")
         self.cluster.settings.append(f"oidc.ca_file={self.cluster.ca_file}")
         self.cluster.restart(1)
         api_server.required_bearer = "second"
@@ -121,6 +121,11 @@ class KeysTest(unittest.TestCase):
         api_server.rotate()
         token = api_server.token("system:serviceaccount:shop:web")
         wait_until(lambda: self.outcome(token) == "User:k8s:system:serviceaccount:shop:web", PATIENCE, "the new key")
+
+    def test_a_node_without_the_options_says_so(self):
+        self.cluster.settings = []
+        self.start()
+        self.assertIn("node 1 trusts no identity provider", self.outcome(self.provider.token("alice")))
 
     def test_keys_come_from_a_file(self):
         file = self.folder / "keys.json"
@@ -131,6 +136,8 @@ class KeysTest(unittest.TestCase):
         file.write_text(json.dumps({"keys": [self.provider.keys[1].jwk]}))
         self.assertEqual(self.outcome(self.provider.token("alice")), ALICE)
         self.assertEqual(self.provider.requests.total(), 0)
+        ran = self.cluster.run_as(self.cluster.admin, "acl", "allow", "Group:ops", "--cluster", "--operation", "all")
+        self.assertIn("or Group:oidc:NAME", ran.stderr)
 
     def test_tokens_are_refused_until_the_upgrade_is_finalized(self):
         self.cluster = ClosedCluster(self.folder, settings=self.provider.settings())

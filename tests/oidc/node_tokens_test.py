@@ -125,6 +125,12 @@ class TokensTest(unittest.TestCase):
         ran = self.cluster.run_as(self.cluster.admin, "user", "create", "oidc:eve", "--new-password-file", password)
         self.assertIn("belong to an identity provider", ran.stderr)
 
+    def test_rights_and_quotas_that_would_match_nobody_are_refused(self):
+        for *words, sentence in (("acl", "deny", "User:oidc:*", "--cluster", "--operation", "all", "is no pattern"),
+                                 ("acl", "allow", "Group:oidc:*", "--cluster", "--operation", "all", "is no pattern"),
+                                 ("quota", "set", "--for-user", "Group:oidc:shop", "--produce", "1MB", "no groups")):
+            self.assertIn(sentence, self.cluster.run_as(self.cluster.admin, *words).stderr)
+
     def test_expired_tokens_are_no_guesses(self):
         dave = self.cluster.user("dave")
         expired = self.bare.token("dave", exp=1)

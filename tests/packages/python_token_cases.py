@@ -101,6 +101,24 @@ class TokenTest(unittest.TestCase):
         self.assertEqual((self.ended(code="UNAUTHENTICATED"), self.ended("(Join|Receive)")), (refused, streams))
         self.assertIn(self.provider.requests["/token"], range(3, int((time.monotonic() - began) / (LIFE / 2)) + 3))
 
+    def test_a_consumer_joins_again_when_its_right_is_back_and_a_worker_says_that_it_has_ended(self) -> None:
+        self.provider.lifetime = LIFE
+        consumer, _, job = self.start_work(self.client())
+        job.ack().result(WAIT)
+        self.provider.groups["billing"] = []
+        with self.assertRaisesRegex(JangadaError, "not allowed.*make a new one"):
+            self.worker.poll(WAIT)
+
+        def polled() -> str:
+            try:
+                return repr([record.value for record in consumer.poll(0.1)])
+            except JangadaError as error:
+                return str(error)
+        wait_until(lambda: "'read' on group" in polled(), WAIT, "the member to be refused")
+        self.provider.groups["billing"] = ["services"]
+        self.cluster.run("produce", self.name, "--value", "second")
+        wait_until(lambda: "b'second'" in polled(), WAIT, "the consumer to read on")
+
     def test_asyncio_renews_a_callbacks_token_off_the_event_loop(self) -> None:
         threads = []
 

@@ -149,7 +149,7 @@ Status CheckCanApply(const AclView& acl) {
   const std::string type = acl.principal.substr(0, acl.principal.find(':') + 1);
   if ((type != "User:" && type != "Group:") || acl.principal == type) {
     return Invalid("nobody has the principal '" + acl.principal +
-                   "'; write NAME or User:NAME, or Group:NAME");
+                   "'; write NAME or User:NAME, or a token's group as in Group:oidc:NAME");
   }
   if (acl.host != "*" && !IsAddress(acl.host.substr(0, acl.host.find('/')))) {
     return Invalid("--host takes an IP address or a range such as 10.0.0.0/8, not '" + acl.host +

@@ -216,7 +216,8 @@ class Subscription:
         options = self.options
         if self._member and self._member.ended.is_set:
             error = self._member.error
-            if error is None or error.retriable:  # else it stays: two static members would push each other out
+            # After any other error it stays: two static members would push each other out.
+            if error is None or error.retriable or self._member.may_have_its_right_back():
                 self._member = None
             if error:
                 raise error.copy()

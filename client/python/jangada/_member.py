@@ -27,6 +27,7 @@ HEARTBEAT_SECONDS = 0.5  # their acks tell of a rebalance
 SILENCE_SECONDS = 0.9  # then it asks whether the coordinator has moved
 LEAVE_AT_EXIT_SECONDS = 1.0
 WARN_SECONDS = 30.0
+DENIED_SECONDS = 1.0
 
 
 @dataclass(eq=False)
@@ -109,6 +110,11 @@ class Member:
     def is_sure_of(self, lease: Lease) -> bool:
         """False also after a whole session without an answer: others may read its partitions by now."""
         return not self._is_overdue() and not lease.is_lost  # in this order: an answer tells of a loss first
+
+    def may_have_its_right_back(self) -> bool:
+        """Of a member that has ended: a new one may try, and does so about once a second."""
+        is_denied = self.error is not None and self.error.code == "PERMISSION_DENIED"
+        return is_denied and time.monotonic() - self._heard_at >= DENIED_SECONDS
 
     def _is_overdue(self) -> bool:
         return time.monotonic() - self._heard_at > self._subscribe.session_timeout_ms / 1000

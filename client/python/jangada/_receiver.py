@@ -202,6 +202,8 @@ class Receiver:
                         self._nodes.pass_over(node)
         except Exception as failure:
             error = self._nodes.explain(failure)
+            if error.code == "PERMISSION_DENIED":
+                error = JangadaError(f"{str(error).rstrip('.')}. This worker has ended; make a new one", error.code)
         self._end(error)
 
     def _is_over(self) -> bool:

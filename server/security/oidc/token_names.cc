@@ -46,4 +46,11 @@ bool TokenNames::CanHaveGroup(std::string_view principal) const {
   });
 }
 
+bool TokenNames::LooksLikePattern(std::string_view principal) const {
+  return principal != kEveryUser &&
+         std::ranges::any_of(prefixes_, [principal](const std::string& prefix) {
+           return principal.substr(principal.find(':') + 1) == prefix + "*";
+         });
+}
+
 }  // namespace jangada::server::security::oidc

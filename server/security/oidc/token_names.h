@@ -25,6 +25,8 @@ class TokenNames {
   bool IsReserved(std::string_view name) const;
   /// Whether a token can have the group that the principal names.
   bool CanHaveGroup(std::string_view principal) const;
+  /// Whether it is "User:oidc:*" or "Group:oidc:*", which people take for all of a provider's.
+  bool LooksLikePattern(std::string_view principal) const;
 
  private:
   std::vector<std::string> prefixes_;
