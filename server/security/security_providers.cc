@@ -37,7 +37,11 @@ void Security::VerifyToken(const Caller& from, std::string token,
   }
   auto conclude = [&impl = *impl_, from, done = std::move(done)](
                       Result<oidc::GrantPtr> grant, const std::string& claimed_name) mutable {
-    if (!grant.ok()) return done(impl.Failed(from, claimed_name, grant.error()));
+    if (!grant.ok()) {  // nodes may differ in their clocks, keys and options
+      const std::string node = " (node " + std::to_string(impl.options.node_id) + ")";
+      return done(
+          impl.Failed(from, claimed_name, {grant.error().code, grant.error().message + node}));
+    }
     if (const Status own = impl.token_names.Check(**grant, *impl.state.load()); !own.ok()) {
       return done(impl.Failed(from, (*grant)->principal.substr(kUserType.size()), own.error()));
     }

@@ -139,6 +139,10 @@ class TokensTest(unittest.TestCase):
         self.assertEqual(self.cluster.metric("jangada_throttled_logins_total"), 0)
         self.assertEqual(self.cluster.run_as(dave, "whoami").returncode, 0)
 
+    def test_status_names_a_node_whose_clock_is_behind(self):
+        self.assertRegex(outcome(self.channel, self.provider.token("alice", iat=time.time() + 3600)), r"\(node 1\)$")
+        wait_until(lambda: "behind the provider's" in self.cluster.run("status", check=False), PATIENCE, "a warning")
+
     def test_a_token_may_have_many_groups(self):
         token = self.provider.token("many", groups=[*(str(uuid.uuid4()) for _ in range(1_200)), "shop"])
         self.assertGreater(len(token), 60_000)
@@ -147,6 +151,8 @@ class TokensTest(unittest.TestCase):
         for _ in range(2):
             self.assertIsInstance(connection.log_in(token), int)
             self.assertTrue(connection.is_served())
+        self.assertIsNone(self.kafka().log_in(token * 2))
+        self.audited("longer than 64 KiB")
 
     def test_a_kafka_session_ends_with_its_token_unless_it_is_renewed(self):
         idle, renewed, first = self.kafka(), self.kafka(), self.shop(SHORT)

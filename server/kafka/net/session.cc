@@ -300,6 +300,9 @@ bool Session::OnReadError(const error_code& error) {
 bool Session::RefusesBeforeLogin(size_t frame_bytes) {
   if (!connection_->must_log_in() || frame_bytes <= connection_->max_login_frame_bytes())
     return false;
+  if (connection_->max_login_frame_bytes() > kMaxLoginFrameBytes) {
+    group_.security().NoteFailedLogin(*connection_->caller(), "the token is longer than 64 KiB");
+  }
   Refuse("a client that has not authenticated sent a request of " + std::to_string(frame_bytes) +
          " bytes");
   return true;

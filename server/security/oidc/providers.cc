@@ -2,7 +2,18 @@
 
 #include <utility>
 
+#include "base/troubles.h"
+
 namespace jangada::server::security::oidc {
+namespace {
+
+constexpr troubles::Trouble kClockIsBehind = {
+    .kind = "identity_provider",
+    .what = "refused tokens that an identity provider issued in its future",
+    .impact = "its clock is over a minute behind the provider's, and new tokens do not work there",
+    .next = "set both clocks by NTP"};
+
+}  // namespace
 
 Providers::Providers(const std::vector<IssuerConfig>& issuers, const std::string& folder,
                      int64_t refresh_ms, WorkerPool& workers, const Executor& clock)
@@ -30,6 +41,7 @@ void Providers::Judge(const std::shared_ptr<Attempt>& attempt) {
   // A client's first calls all bring the same token.
   if (GrantPtr known = Find(attempt->token)) return attempt->done(std::move(known), "");
   Verdict verdict = VerifyWithPresentKeys(attempt->token);
+  if (verdict.shows_wrong_clock) troubles::Note(kClockIsBehind);
   if (verdict.grant.ok()) {
     const auto grant = std::make_shared<const Grant>(*std::move(verdict.grant));
     cache_.Put(attempt->token, grant);

@@ -208,7 +208,8 @@ Verdict Verify(std::string_view token, std::span<const TrustedIssuer> issuers, i
       issuers, [&named](const TrustedIssuer& one) { return one.config->issuer == named; });
   if (issuer == issuers.end()) {
     return {Grant::Refusal("the token's issuer is " + Shown(named) +
-                           ", which this node does not trust; see oidc.issuer")};
+                           ", which this node does not trust; its oidc.issuer is " +
+                           Shown(issuers.empty() ? "" : issuers.front().config->issuer))};
   }
   const IssuerConfig& config = *issuer->config;
   std::string claimed = CutText(config.prefix + NameIn(jwt->claims, config), kMaxUserNameBytes);
@@ -218,7 +219,8 @@ Verdict Verify(std::string_view token, std::span<const TrustedIssuer> issuers, i
   if (const auto signer = SignerOf(token, jwt->header, *issuer->keys)) {
     Result<Grant> grant = GrantOf(jwt->claims, config, issuers, now_ms);
     if (grant.ok()) grant->key = signer;
-    return {std::move(grant), std::move(claimed)};
+    const bool is_early = DateMsIn(jwt->claims, "iat").value_or(0) - now_ms > kClockSkewMs;
+    return {std::move(grant), std::move(claimed), std::nullopt, is_early};
   }
   const std::string id = TextIn(jwt->header, "kid");
   if (!id.empty() && std::ranges::count(*issuer->keys, id, &PublicKey::id) > 0) {

@@ -39,6 +39,8 @@ struct Verdict {
     std::string id;
   };
   std::optional<MissingKey> missing_key = {};
+  /// The provider has issued it at a time that has not come yet, so one of the clocks is wrong.
+  bool shows_wrong_clock = false;
 };
 
 Verdict Verify(std::string_view token, std::span<const TrustedIssuer> issuers, int64_t now_ms);
