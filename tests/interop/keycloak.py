@@ -28,7 +28,9 @@ from tests.interop.program import Failed
 VERSION = "26.7.3"
 LEAST_JAVA = 21
 START_SECONDS = 300
-JAVA_OPTIONS = "-Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.net.preferIPv4Stack=true"
+# Heap and metaspace need not grow. That takes a full collection, which on a busy machine outlasts the clients' tokens.
+JAVA_OPTIONS = ("-Xms768m -Xmx768m -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "
+                "-Djava.net.preferIPv4Stack=true")
 # Java runs as a child of kc.sh, which passes on SIGTERM but would leave it behind after SIGKILL.
 ENDS_WITH_US = ("setpriv", "--pdeathsig", "TERM")
 AUDIENCE = "jangada"

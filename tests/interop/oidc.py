@@ -217,7 +217,8 @@ class Traffic(contextlib.ExitStack):
         if name in self.failures:
             raise Failed(self.failures[name])
         program, tally = self.programs[name], self.tallies[name]
-        program.answer()
+        with contextlib.suppress(BrokenPipeError):  # it has ended, and stderr says why
+            program.answer()
         deadline = time.monotonic() + SECONDS
         while (line := program.next_line(deadline)) is not None:
             tally.take(line)
