@@ -19,7 +19,7 @@ bool HasClientCredentials(const SecurityOptions& options) {
 }
 
 Status CheckClientCredentials(const ClientCredentials& oidc) {
-  if (oidc.client_id.empty() || oidc.client_secret.empty()) {
+  if (oidc.client_id.empty() || (oidc.client_secret.empty() && oidc.client_secret_file.empty())) {
     return Invalid("client credentials need a client id and a secret; give both");
   }
   if (oidc.issuer.empty() && oidc.token_url.empty()) {

@@ -50,6 +50,7 @@ class ClientCredentialsGrant {
   explicit ClientCredentialsGrant(ClientCredentials oidc) : oidc_(std::move(oidc)) {}
 
   Result<AccessToken> operator()(int64_t wall_now_ms, const std::atomic<bool>& stop) {
+    TRY(ReadSecret());
     const http::Settings settings{.ca_file = oidc_.ca_file, .stop = &stop};
     TRY_ASSIGN(const std::string url, TokenUrl(settings));
     http::Form grant = {{"grant_type", "client_credentials"}};
@@ -69,6 +70,15 @@ class ClientCredentialsGrant {
   }
 
  private:
+  Status ReadSecret() {
+    if (oidc_.client_secret_file.empty()) return {};
+    const Result<std::string> secret = oauth::ReadSecretFile(oidc_.client_secret_file);
+    if (secret.ok()) oidc_.client_secret = *secret;
+    if (!oidc_.client_secret.empty()) return {};
+    // The name is left out, since it may be the secret itself.
+    return Invalid("client_secret_file must name a readable file with one line");
+  }
+
   Result<std::string> TokenUrl(const http::Settings& settings) {
     if (!oidc_.token_url.empty()) return oidc_.token_url;
     if (!discovered_url_.empty()) return discovered_url_;

@@ -20,6 +20,8 @@ struct ClientCredentials {
   std::string token_url = {};  // in place of `issuer`
   std::string client_id = {};
   std::string client_secret = {};
+  /// Is read for each token. Where it cannot be, the last secret counts, at first `client_secret`.
+  std::string client_secret_file = {};
   std::string scope = {};     // separated by spaces; empty: the client's default
   std::string audience = {};  // for providers that take this parameter; empty: none
   std::string ca_file = {};   // the authorities of the provider's certificate; empty: the system's

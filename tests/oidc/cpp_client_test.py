@@ -77,6 +77,19 @@ class CppClientTest(CommandLineCase):
         self.assertEqual(self.finish(producer, data="second\n"), ("0 1 2\n", ""))
         self.assertEqual(self.refused_calls(), before)
 
+    def test_the_file_of_a_secret_is_read_again(self) -> None:
+        self.cluster.run("topic", "create", "rotated", "--partitions", "1")
+        self.provider.lifetime = LIFETIME
+        service = self.service("rotating")
+        producer = self.start("produce", "rotated", "--print-offsets", *service)
+        feed(producer, "first")
+        self.assertEqual(line_of(producer.stdout), "0 0 1")
+        (self.home / "rotating").write_text("the next one")
+        self.provider.secrets["rotating"] = "the next one"
+        expiry = time.time() + LIFETIME
+        wait_until(lambda: time.time() > expiry, 60, "the old secret's last token to expire", 0.1)
+        self.assertEqual(self.finish(producer, data="second\n")[0], "0 1 2\n")
+
     def test_settings_come_from_options_variables_and_profiles(self) -> None:
         service = self.service("billing")
         who = self.who(*service)  # the node names the issuer

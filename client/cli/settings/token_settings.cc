@@ -70,6 +70,7 @@ Status AddNamedTokenSource(const SecuritySettings& settings, bool may_block,
                    .token_url = settings.oidc_token_url,
                    .client_id = settings.oidc_client_id,
                    .client_secret = secret,
+                   .client_secret_file = secret_file == "-" ? "" : secret_file,
                    .scope = settings.oidc_scope,
                    .audience = settings.oidc_audience,
                    .ca_file = settings.oidc_ca};
