@@ -65,8 +65,9 @@ Result<std::unique_ptr<Security>> Security::Open(SecurityOptions options) {
     }
   }
   if (const SecurityOptions& set = impl->options; !set.issuers.empty()) {
-    impl->providers.emplace(set.issuers, set.keys_folder, set.keys_refresh_ms, impl->workers,
-                            impl->writer);
+    impl->providers =
+        std::make_unique<oidc::Providers>(set.issuers, set.keys_folder, set.keys_refresh_ms,
+                                          impl->workers, [&own = *impl] { return own.date_ms(); });
   }
   return std::unique_ptr<Security>(new Security(std::move(impl)));
 }
@@ -271,6 +272,8 @@ SecurityAdmin& Security::admin() {
 }
 
 void Security::SetAdmin(SecurityAdmin& admin) { impl_->admin = &admin; }
+
+void Security::SetDate(std::function<int64_t()> date_ms) { impl_->date_ms = std::move(date_ms); }
 
 void Security::Load(StatePtr state) {
   impl_->state.store(state ? std::move(state) : std::make_shared<const SecurityState>());

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -161,6 +162,9 @@ class Security {
   // ---- for the node ----
 
   void SetAdmin(SecurityAdmin& admin);
+  /// The date by which providers' tokens are judged, in place of this node's clock. Before Load. It
+  /// is not asked after Stop.
+  void SetDate(std::function<int64_t()> date_ms);
   /// The cluster's present users and ACLs; nullptr: it has none.
   void Load(std::shared_ptr<const SecurityState> state);
   /// Until an error is replaced by success, it is the answer to every provider's token.

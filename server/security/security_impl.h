@@ -163,6 +163,7 @@ struct Security::Impl {
   const PrincipalMapper mapper;
   const oidc::TokenNames token_names;
   SecurityAdmin* admin = nullptr;
+  std::function<int64_t()> date_ms = [this] { return writer.WallNowMs(); };
 
   std::atomic<StatePtr> state;                                  // nullptr: not loaded
   std::atomic<std::shared_ptr<const Error>> providers_refusal;  // nullptr: they are allowed
@@ -175,7 +176,7 @@ struct Security::Impl {
   ThreadExecutor writer{"audit-writer"};  // also the clock, which any thread may read
   std::optional<AuditLog> audit;
   WorkerPool workers;
-  std::optional<oidc::Providers> providers;
+  std::unique_ptr<oidc::Providers> providers;  // null: it trusts none
 };
 
 }  // namespace jangada::server::security

@@ -17,7 +17,7 @@ constexpr troubles::Trouble kTokensTooEarly = {
 
 }  // namespace
 
-bool Security::trusts_providers() const { return impl_->providers.has_value(); }
+bool Security::trusts_providers() const { return impl_->providers != nullptr; }
 
 bool Security::IsProviderToken(std::string_view token) const {
   return trusts_providers() && !token.empty() && !IsLocalToken(token);
@@ -53,6 +53,9 @@ void Security::VerifyToken(const Caller& from, std::string token,
 
 void Security::StepBearer(const Caller& from, std::string_view message,
                           Callback<Result<SaslStep>> done) {
+  if (message.size() > kMaxBytesWithToken) {  // a client that reauthenticates may send any size
+    return done(impl_->Failed(from, "", oidc::Grant::Refusal("the SASL message is too long")));
+  }
   Result<BearerMessage> read = ReadBearerMessage(message);
   if (!read.ok()) return done(impl_->Failed(from, "", read.error()));
   auto conclude = [&impl = *impl_, from, as = read->authorization_id,
@@ -70,11 +73,11 @@ void Security::StepBearer(const Caller& from, std::string_view message,
 }
 
 Status Security::CheckGrant(const oidc::Grant& grant) const {
-  return grant.CheckValid(impl_->writer.WallNowMs());
+  return grant.CheckValid(oidc::SteadyMs());
 }
 
 int64_t Security::MillisLeft(const oidc::Grant& grant) const {
-  return std::max<int64_t>(grant.expires_at_ms - impl_->writer.WallNowMs(), 1);
+  return std::max<int64_t>(grant.expires_at_ms - oidc::SteadyMs(), 1);
 }
 
 }  // namespace jangada::server::security

@@ -2,6 +2,7 @@
 #include <unordered_map>
 
 #include "base/crc32c.h"
+#include "storage/markers.h"
 #include "storage/rocks/log_syncer.h"
 
 namespace jangada::storage {

@@ -151,7 +151,7 @@ class CppClientTest(CommandLineCase):
         self.refused("User:oidc:bob", *produce)
         self.assertIn("deny", self.cluster.run("acl", "list", "User:oidc:bob"))
         self.assertIn("deleted 4 ACLs", self.cluster.run("acl", "delete", "oidc:bob", "Group:oidc:pay"))
-        self.refused("Group:NAME", "acl", "allow", "group:pay", "--producer", "--topic", "t", code=2)
+        self.refused("Group:oidc:NAME", "acl", "allow", "group:pay", "--producer", "--topic", "t", code=2)
 
 
 if __name__ == "__main__":

@@ -151,6 +151,7 @@ class TokensTest(unittest.TestCase):
         for _ in range(2):
             self.assertIsInstance(connection.log_in(token), int)
             self.assertTrue(connection.is_served())
+        self.assertIn("message is too long", connection.log_in(token * 2))
         self.assertIsNone(self.kafka().log_in(token * 2))
         self.audited("longer than 64 KiB")
 

@@ -120,7 +120,7 @@ class PaceTest : public testing::Test, public Judge {
         });
   }
 
-  void Run() { driver_.RunFor(kRunUs); }
+  void Play() { driver_.RunFor(kRunUs); }
   void ExpectAtMostTwoSyncs() const {
     for (const Producer& one : producers_) {
       EXPECT_GT(one.acknowledged, 0);
@@ -140,7 +140,7 @@ class PaceTest : public testing::Test, public Judge {
 
 TEST_F(PaceTest, ALoneRecordWaitsForOneRoundTripAndOneSync) {
   const Producer& lone = Start({.batch_bytes = 200}, 1);
-  Run();
+  Play();
   EXPECT_GE(lone.acknowledged, kRunUs / (kRoundTripUs + kSyncUs + kSlackUs));
   EXPECT_LE(lone.acknowledged, kRunUs / (kRoundTripUs + kSyncUs));
   ExpectAtMostTwoSyncs();
@@ -148,7 +148,7 @@ TEST_F(PaceTest, ALoneRecordWaitsForOneRoundTripAndOneSync) {
 
 TEST_F(PaceTest, FiveRequestsInFlightAreAllUnderWay) {
   const Producer& producer = Start({.batch_bytes = 16'000}, 5);
-  Run();
+  Play();
   EXPECT_GE(producer.acknowledged, 5 * (kRunUs / (kRoundTripUs + 2 * kSyncUs + kSlackUs)));
   ExpectAtMostTwoSyncs();
 }
@@ -156,16 +156,16 @@ TEST_F(PaceTest, FiveRequestsInFlightAreAllUnderWay) {
 TEST_F(PaceTest, BehindOtherPartitionsSmallBatches) {
   StartNeighbours({200, 16'000});
   Start({.batch_bytes = 200, .longest_pause_us = kSyncUs}, 1);
-  Run();
+  Play();
   ExpectAtMostTwoSyncs();
 }
 
 TEST_F(PaceTest, BehindOtherPartitionsBatchesOfAllSizes) {
   StartNeighbours({200, 16'000, 200, 128'000});  // no link is congested
-  Run();                                         // the store learns how long its syncs take
+  Play();                                        // the store learns how long its syncs take
   for (Producer& one : producers_) one.longest_wait_us = 0;
   Start({.batch_bytes = 200, .longest_pause_us = kSyncUs}, 1);
-  Run();
+  Play();
   ExpectAtMostTwoSyncs();
 }
 
@@ -175,7 +175,7 @@ TEST_F(PaceTest, ASlowThirdReplicaDelaysNoAcknowledgement) {
   cluster_.node(slow).SetSyncTime(10 * kSyncUs);
   cluster_.network().SetWeather(leader, slow, {.min_delay_us = 50 * kMs, .max_delay_us = 50 * kMs});
   Start({.batch_bytes = 128'000}, 5);
-  Run();
+  Play();
   ExpectAtMostTwoSyncs();
 }
 

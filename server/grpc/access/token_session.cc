@@ -1,6 +1,5 @@
 #include "server/grpc/access/token_session.h"
 
-#include "base/clock.h"
 #include "base/oauth.h"
 #include "server/grpc/call/timer.h"
 #include "server/security/security.h"
@@ -24,7 +23,7 @@ GrantPtr TokenSession::grant() const {
 Status TokenSession::Check() {
   const std::lock_guard lock(mutex_);
   if (end_) return *end_;
-  Status valid = grant_->CheckValid(ClockUs(CLOCK_REALTIME) / 1000);
+  Status valid = grant_->CheckValid(security::oidc::SteadyMs());
   if (!valid.ok()) end_ = valid.error();
   return valid;
 }

@@ -139,6 +139,8 @@ void AuditRefusedHandshakes(TlsContext& tls, Security& security) {
 LocalSecurity::LocalSecurity(Security& security, LocalBroker& broker)
     : security_(security), broker_(broker) {
   security.SetAdmin(*this);
+  // One node with a wrong clock must neither refuse good tokens nor accept expired ones.
+  security.SetDate([&broker] { return broker.DateMs(); });
 }
 
 void LocalSecurity::Follow(const ClusterMetadata& metadata) {

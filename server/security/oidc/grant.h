@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "base/clock.h"
 #include "base/result.h"
 #include "server/security/caller.h"
 
@@ -12,11 +13,14 @@ namespace jangada::server::security::oidc {
 
 class PublicKey;
 
+inline int64_t SteadyMs() { return ClockUs(CLOCK_MONOTONIC) / 1000; }
+
 struct Grant {
-  std::string principal;      // "User:oidc:alice"
-  std::string name;           // as the token has it: "alice"
-  Groups groups;              // never null
-  int64_t expires_at_ms = 0;  // by the wall clock
+  std::string principal;  // "User:oidc:alice"
+  std::string name;       // as the token has it: "alice"
+  Groups groups;          // never null
+  /// The verifier gives a date. Providers turns it into SteadyMs(), which no wrong clock moves.
+  int64_t expires_at_ms = 0;
   /// The key that signed it. It is freed when the provider withdraws it.
   std::weak_ptr<const PublicKey> key;
 

@@ -113,11 +113,12 @@ Result<KeySet> ReadKeySet(const std::string& json, const KeySet& earlier) {
   if (listed == document.end() || !listed->is_array()) return Invalid("it is no JWK set");
   KeySet keys;
   for (const Json& given : *listed) {
-    std::unique_ptr<PublicKey::Parts> parts = ReadKey(given);
+    std::unique_ptr<const PublicKey::Parts> parts = ReadKey(given);
     if (!parts) continue;
     if (keys.size() == kMaxKeys) return Invalid("it has more than 100 keys");
     const auto same = std::ranges::find(earlier, parts->text, &PublicKey::text);
-    keys.push_back(same != earlier.end() ? *same : std::make_shared<PublicKey>(std::move(parts)));
+    keys.push_back(same != earlier.end() ? *same
+                                         : std::make_shared<const PublicKey>(std::move(parts)));
   }
   if (keys.empty()) {
     return Invalid(

@@ -16,8 +16,8 @@ constexpr troubles::Trouble kClockIsBehind = {
 }  // namespace
 
 Providers::Providers(const std::vector<IssuerConfig>& issuers, const std::string& folder,
-                     int64_t refresh_ms, WorkerPool& workers, const Executor& clock)
-    : workers_(workers), clock_(clock) {
+                     int64_t refresh_ms, WorkerPool& workers, std::function<int64_t()> date_ms)
+    : workers_(workers), date_ms_(std::move(date_ms)) {
   for (const IssuerConfig& issuer : issuers) {
     keepers_.push_back(std::make_unique<KeyKeeper>(issuer, folder, refresh_ms));
   }
@@ -25,7 +25,7 @@ Providers::Providers(const std::vector<IssuerConfig>& issuers, const std::string
 
 GrantPtr Providers::Find(std::string_view token) {
   GrantPtr grant = cache_.Find(token);
-  return grant && grant->CheckValid(clock_.WallNowMs()).ok() ? grant : nullptr;
+  return grant && grant->CheckValid(SteadyMs()).ok() ? grant : nullptr;
 }
 
 void Providers::Verify(const std::string& host, std::string token, Done done) {
@@ -63,7 +63,11 @@ Verdict Providers::VerifyWithPresentKeys(std::string_view token) const {
     held.push_back(keeper->keys());
     issuers.push_back({&keeper->config(), held.back().get()});
   }
-  return oidc::Verify(token, issuers, clock_.WallNowMs());
+  const int64_t steady_ms = SteadyMs();
+  const int64_t date_ms = date_ms_();
+  Verdict verdict = oidc::Verify(token, issuers, date_ms);
+  if (verdict.grant.ok()) verdict.grant->expires_at_ms += steady_ms - date_ms;
+  return verdict;
 }
 
 void Providers::Stop() {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -24,10 +25,10 @@ class Providers {
  public:
   static constexpr size_t kCacheBytes = 32 << 20;
 
-  /// Asks no provider before it returns. `folder`, `refresh_ms`: see KeyKeeper. `workers` and
-  /// `clock` outlive this.
+  /// Asks no provider before it returns. `folder`, `refresh_ms`: see KeyKeeper. `workers` outlives
+  /// this. `date_ms` is asked on the workers.
   Providers(const std::vector<IssuerConfig>& issuers, const std::string& folder, int64_t refresh_ms,
-            WorkerPool& workers, const Executor& clock);
+            WorkerPool& workers, std::function<int64_t()> date_ms);
 
   /// Null: the token is not known as one that is good now.
   GrantPtr Find(std::string_view token);
@@ -55,7 +56,7 @@ class Providers {
   Verdict VerifyWithPresentKeys(std::string_view token) const;
 
   WorkerPool& workers_;
-  const Executor& clock_;
+  const std::function<int64_t()> date_ms_;
   GrantCache cache_{kCacheBytes};
   std::vector<std::unique_ptr<KeyKeeper>> keepers_;
 };

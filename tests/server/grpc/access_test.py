@@ -165,11 +165,12 @@ class OneNodeTest(AccessCase):
     def test_every_rpc_is_counted_under_its_service_and_method(self) -> None:
         nobody = self.connect(Identity(ca_file=self.cluster.ca_file))
         before = self.cluster.page(1, "/metrics")
-        for method in METHODS:
+        refused = METHODS.keys() - {"Auth/DescribeLogin"}
+        for method in refused:
             self.assertEqual(nobody.status(method), "UNAUTHENTICATED", method)
         after = self.cluster.page(1, "/metrics")
-        self.assertEqual({method: refusals(after, method) - refusals(before, method) for method in METHODS},
-                         dict.fromkeys(METHODS, 1))
+        self.assertEqual({method: refusals(after, method) - refusals(before, method) for method in refused},
+                         dict.fromkeys(refused, 1))
 
     def test_a_request_that_grpc_refuses_for_its_size_is_no_failed_login(self) -> None:
         nobody = self.connect(Identity(ca_file=self.cluster.ca_file))

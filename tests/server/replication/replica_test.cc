@@ -69,8 +69,8 @@ TEST(ReplicaTest, AFollowerWithASlowDiskTakesNoMoreThanItsBacklogMayHold) {
   }
   EXPECT_GT(most, kBacklog / 2);
   EXPECT_LT(most, kBacklog + 2 * kAppend);
-  cluster.SetSyncDelay(slow, 1'000);
-  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.Converged(); }));
+  // The delay stays: with a shorter one this test's disk would let writes overtake those in flight.
+  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.Converged(); }, 120 * TestCluster::kSecond));
   EXPECT_EQ(cluster.backlog(slow).bytes(), 0u);
 }
 
