@@ -117,8 +117,11 @@ Result<KeySet> ReadKeySet(const std::string& json, const KeySet& earlier) {
     if (!parts) continue;
     if (keys.size() == kMaxKeys) return Invalid("it has more than 100 keys");
     const auto same = std::ranges::find(earlier, parts->text, &PublicKey::text);
-    keys.push_back(same != earlier.end() ? *same
-                                         : std::make_shared<const PublicKey>(std::move(parts)));
+    if (same != earlier.end()) {
+      keys.push_back(*same);
+    } else {
+      keys.push_back(std::make_shared<const PublicKey>(std::move(parts)));
+    }
   }
   if (keys.empty()) {
     return Invalid(
