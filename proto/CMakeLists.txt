@@ -5,6 +5,7 @@ set(JANGADA_PROTOS
   jangada/v1/log.proto
   jangada/v1/admin.proto
   jangada/v1/auth.proto
+  jangada/v1/backup.proto
   jangada/v1/cluster_config.proto
   jangada/v1/trash.proto
   jangada/v1/group.proto

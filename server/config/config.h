@@ -142,6 +142,25 @@ struct Config {
     int64_t memory_bytes = 48 << 20;
   } compaction;
 
+  struct ObjectStorage {
+    std::string url;  // empty: no bucket
+    std::string endpoint;
+    std::string region;
+    std::string addressing = "auto";
+    std::string ca_file;
+    std::string proxy;
+    std::string credentials_file;
+    std::string sts_endpoint;
+    std::string instance_metadata_url;
+    int64_t interval_ms = 5'000;
+    int64_t chunk_bytes = 32 << 20;
+    int64_t chunk_age_ms = 3'600'000;
+    int64_t delete_delay_ms = 86'400'000;
+    int64_t erase_within_hours = 720;
+    int64_t max_bytes_per_second = 0;  // 0: unlimited
+    int64_t cache_bytes = 128 << 20;
+  } object_storage;
+
   struct Trash {
     int64_t retention_ms = 86'400'000;
     /// kAuto: 10 GiB or 10 % of the file system, whichever is less.
