@@ -101,6 +101,9 @@ class Broker {
   // ---- soft state of this node; immediate ----
   virtual ClusterMetadataPtr metadata() const = 0;
   virtual NodeId self() const = 0;
+  /// The cluster is empty and its bucket holds a backup. Clients that outlived the former cluster
+  /// must not have their topics created then, for that would rule out the restore.
+  virtual bool AwaitsRestore() const { return false; }
   /// Where this node believes the leader to be.
   virtual std::optional<KnownLeader> KnownLeaderOf(const TopicPartition& where) const = 0;
   std::optional<NodeId> LeaderOf(const TopicPartition& where) const {

@@ -40,6 +40,8 @@ class LocalBroker final : public Broker {
   void SetController(Controller* controller);
   /// Who was heard from, and what they told, as of now.
   void SetNodes(std::map<NodeId, NodeView> nodes);
+  void SetAwaitsRestore(bool awaits) { awaits_restore_ = awaits; }
+  bool AwaitsRestore() const override { return awaits_restore_; }
   HandoverWait& handovers() { return handovers_; }
   void AwaitHandovers(Callback<> done) override { handovers_.Await(std::move(done)); }
 
@@ -117,6 +119,7 @@ class LocalBroker final : public Broker {
   Transport& transport_;
   const ClusterClock& date_;
   std::atomic<Controller*> controller_{nullptr};
+  std::atomic<bool> awaits_restore_ = false;
   LocalGroups groups_;
   LocalTransactions transactions_;
   LocalQueues queues_;

@@ -8,6 +8,7 @@
 #include "base/post_window.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
+#include "server/cluster/backup_state.h"
 
 namespace jangada::server {
 namespace {
@@ -51,11 +52,19 @@ bool HasNamesakeInTrash(const ClusterMetadata& metadata, const TopicInfo& topic)
   return false;
 }
 
+/// nullopt: the group was not restored from a bucket.
+std::optional<RestoreState> RestoreOf(const ClusterMetadata& metadata, GroupId group) {
+  const std::optional<RestoreState> restore =
+      metadata.backup ? metadata.backup->restore : std::nullopt;
+  return restore && restore->Covers(group) ? restore : std::nullopt;
+}
+
 }  // namespace
 
 TopicConfig ConfigOf(const TopicInfo& topic) {
   TopicConfig config = ParseTopicConfig(ValidOverrides(topic.configs)).value();
   config.compacts = topic.compacts;
+  config.tiers = config.tiers && !topic.compacts;
   // Earlier programs stored the two without comparing them. The one that keeps records wins.
   config.max_compaction_lag_ms =
       std::max(config.max_compaction_lag_ms, config.min_compaction_lag_ms);
@@ -247,11 +256,18 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
     voters.voters = partition.first_voters;
     std::sort(voters.voters.begin(), voters.voters.end());
   }
+  // As if it had heard of that term. A replica that joins learns it from its leader.
+  const std::optional<RestoreState> restore = RestoreOf(*context_.metadata.Get(), group);
+  if (restore && (bootstraps || !state.IsEmpty()) && state.hard_state.term < restore->first_term) {
+    state.hard_state = {.term = restore->first_term, .vote = {}};
+  }
   const TopicPartition where{.topic = topic->name, .partition = partition.partition};
   ShardReplicas& host = HostOf(group);
   if (topic->kind == TopicKind::kGroups) {
+    groups::CoordinatorOptions options = CoordinatorOptionsOf(where, replica);
+    options.awaits_restore = restore && !restore->has_offsets;
     host.shard().Post(
-        [&host, options = CoordinatorOptionsOf(where, replica), state = std::move(state),
+        [&host, options = std::move(options), state = std::move(state),
          voters = std::move(voters)] { host.StartCoordinator(options, state, voters); });
     return;
   }
@@ -261,6 +277,14 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
          voters = std::move(voters)] { host.StartTransactions(options, state, voters); });
     return;
   }
+  PartitionOptions options = PartitionOptionsOf(*topic, where, std::move(replica));
+  options.is_restored = restore.has_value();
+  options.awaits_restore = restore && !restore->is_done;
+  host.shard().Post([&host, options = std::move(options), state = std::move(state),
+                     voters = std::move(voters)] { host.StartPartition(options, state, voters); });
+}
+
+PartitionOptions ReplicaManager::PartitionOptionsOf(const TopicInfo& topic, const TopicPartition& where, ReplicaOptions replica) const {
   PartitionOptions options = context_.base;
   options.where = where;
   options.transaction_calls = transaction_host_;
@@ -268,16 +292,17 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   options.queue_memory = queue_memory_;
   options.max_transaction_timeout_ms = context_.config.transactions.max_timeout_ms;
   options.replica = std::move(replica);
-  options.config = ConfigOf(*topic);
+  options.config = ConfigOf(topic);
   options.feature_level = [&metadata = context_.metadata] { return metadata.Get()->feature_level; };
   options.headers_true_from_ms = [&metadata = context_.metadata] {
     const int64_t date_ms = metadata.Get()->headers_true_from_ms;
     return date_ms == 0 ? INT64_MAX : date_ms;
   };
-  options.in_trash = topic->deleted_at_ms.has_value();
-  options.recreated = HasNamesakeInTrash(*context_.metadata.Get(), *topic);
-  host.shard().Post([&host, options = std::move(options), state = std::move(state),
-                     voters = std::move(voters)] { host.StartPartition(options, state, voters); });
+  options.in_trash = topic.deleted_at_ms.has_value();
+  options.recreated = HasNamesakeInTrash(*context_.metadata.Get(), topic);
+  options.topic_id = topic.id;
+  options.restores_locally = topic.compacts;
+  return options;
 }
 
 groups::CoordinatorOptions ReplicaManager::CoordinatorOptionsOf(const TopicPartition& where,

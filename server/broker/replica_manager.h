@@ -129,6 +129,8 @@ class ReplicaManager final : public LocalReplicas {
   void TransferLeadership(GroupId group, NodeId to, Callback<Status> done) override;
 
  private:
+  PartitionOptions PartitionOptionsOf(const TopicInfo& topic, const TopicPartition& where,
+ ReplicaOptions replica) const;
   groups::CoordinatorOptions CoordinatorOptionsOf(const TopicPartition& where,
                                                   ReplicaOptions replica) const;
   transactions::CoordinatorOptions TransactionOptionsOf(const TopicPartition& where,

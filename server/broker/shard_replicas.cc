@@ -179,6 +179,14 @@ Partition* ShardReplicas::FindPartition(GroupId group) {
   return found == logs_.end() ? nullptr : found->second.partition;
 }
 
+std::vector<GroupId> ShardReplicas::Groups() const {
+  std::vector<GroupId> groups;
+  groups.reserve(logs_.size());
+  for (const auto& [group, slot] : logs_) groups.push_back(group);
+  std::ranges::sort(groups);
+  return groups;
+}
+
 groups::Coordinator* ShardReplicas::FindCoordinator(GroupId group) {
   const auto found = logs_.find(group);
   return found == logs_.end() ? nullptr : found->second.coordinator;

@@ -96,6 +96,8 @@ class ShardReplicas final : public ReplicaObserver {
   ReplicatedLog* Find(GroupId group);
   /// nullptr: it does not run here, or is no partition.
   Partition* FindPartition(GroupId group);
+  /// Of all that run here, ascending.
+  std::vector<GroupId> Groups() const;
   /// nullptr: it does not run here, or is no shard of consumer groups.
   groups::Coordinator* FindCoordinator(GroupId group);
   /// All that run here.

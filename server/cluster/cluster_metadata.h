@@ -24,6 +24,7 @@ struct QuotaSet;
 namespace security {
 struct SecurityState;
 }
+struct BackupState;
 struct QueueSet;
 
 struct Endpoint {
@@ -191,6 +192,8 @@ struct ClusterMetadata {
   std::shared_ptr<const quotas::QuotaSet> quotas;
   /// nullptr while there is no queue.
   std::shared_ptr<const QueueSet> queues;
+  /// nullptr until the cluster begins a backup, or is restored from one.
+  std::shared_ptr<const BackupState> backup;
   /// Deleted topics that can still be undeleted, by id (server/controller/trash.h). Their replicas
   /// keep running, but they are not in `topics`, so clients do not see them.
   PersistentMap<Uuid, std::shared_ptr<const TopicInfo>> trash;

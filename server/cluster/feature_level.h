@@ -36,6 +36,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 10: groups that the server assigns; quotas
     {.peer_protocol = 1, .store_format = 5},  // 11: restores and recoveries fence producers
     {.peer_protocol = 1, .store_format = 5},  // 12: queues; identity providers
+    {.peer_protocol = 1, .store_format = 5},  // 13: backup and tiering in a bucket
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -89,6 +90,9 @@ inline constexpr uint32_t kEchoFeatureLevel = 11;
 inline constexpr uint32_t kQueueFeatureLevel = 12;
 /// Nodes accept the tokens of identity providers. Nothing is stored for it.
 inline constexpr uint32_t kProvidersFeatureLevel = 12;
+/// The bucket: the controller's records of the backup, the commands and checkpoints of partitions
+/// that name chunks, the topic settings of tiering, and the call "backup.report".
+inline constexpr uint32_t kBucketFeatureLevel = 13;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -134,6 +138,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Image.headers_true_from_ms", .level = 11},
     {.field = "jangada.v1.controller.Command.alter_queue", .level = 12},
     {.field = "jangada.v1.controller.Image.queues", .level = 12},
+    {.field = "jangada.v1.controller.Command.change_backup", .level = 13},
+    {.field = "jangada.v1.controller.Image.backup", .level = 13},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

@@ -96,6 +96,18 @@ bool SetDirtyRatio(std::string_view text, TopicConfig* config) {
   return ratio >= 0 && ratio <= 1;
 }
 
+bool SetFlag(std::string_view text, bool* to) {
+  *to = IsFlag(text, "true");
+  return *to || IsFlag(text, "false");
+}
+
+/// Kafka's -2 stands for the limit of the whole log, which holds in any case.
+bool SetLocalLimit(std::string_view text, int64_t* to) {
+  const bool valid = SetNumber(text, -2, kInt64Max, to);
+  *to = std::max<int64_t>(*to, -1);
+  return valid;
+}
+
 // ---- keys of Kafka that tools set, and that change nothing here ----
 
 constexpr std::string_view kNoEffect =
@@ -149,8 +161,17 @@ constexpr std::array kKeys = {
     IgnoredText("follower.replication.throttled.replicas", ""),
     IgnoredNumber("index.interval.bytes", "4096"),
     IgnoredText("leader.replication.throttled.replicas", ""),
-    IgnoredText("local.retention.bytes", "-2"),
-    IgnoredText("local.retention.ms", "-2"),
+    Key{"local.retention.bytes", "-2", "a number of bytes per partition, or -2 for retention.bytes",
+        [](std::string_view text, TopicConfig* config) {
+          return SetLocalLimit(text, &config->local_retention_bytes);
+        },
+        "With remote.storage.enable, uploaded records beyond this size leave the disk, in bytes."},
+    Key{"local.retention.ms", "-2", "a number of milliseconds, or -2 for retention.ms",
+        [](std::string_view text, TopicConfig* config) {
+          return SetLocalLimit(text, &config->local_retention_ms);
+        },
+        "With remote.storage.enable, uploaded records older than this leave the disk, in "
+        "milliseconds."},
     Key{"max.compaction.lag.ms", "9223372036854775807", "a number of milliseconds of 1 or more",
         [](std::string_view text, TopicConfig* config) {
           return SetNumber(text, 1, kInt64Max, &config->max_compaction_lag_ms);
@@ -208,10 +229,17 @@ constexpr std::array kKeys = {
           return SetNumber(text, 1, kInt64Max, &config->producer_id_expiration_ms);
         },
         "An idempotent producer that sent nothing for so long is forgotten, in milliseconds."},
-    IgnoredFlag("remote.log.copy.disable"),
+    Key{"remote.log.copy.disable", "false", "true or false",
+        [](std::string_view text, TopicConfig* config) {
+          config->uploads = !IsFlag(text, "true");
+          return !config->uploads || IsFlag(text, "false");
+        },
+        "The topic's records are not uploaded to the bucket; a restore brings it back empty."},
     IgnoredFlag("remote.log.delete.on.disable"),
-    Key{"remote.storage.enable", "false", "false: there is no tiered storage",
-        [](std::string_view text, TopicConfig*) { return IsFlag(text, "false"); }, kNoEffect},
+    Key{"remote.storage.enable", "false", "true or false",
+        [](std::string_view text, TopicConfig* config) { return SetFlag(text, &config->tiers); },
+        "Uploaded records leave the disk by local.retention.ms and local.retention.bytes, and are "
+        "read from the bucket."},
     Key{"retention.bytes", "-1", "a number of bytes per partition, or -1 for no limit",
         [](std::string_view text, TopicConfig* config) {
           const bool valid = SetNumber(text, -kInt64Max, kInt64Max, &config->retention_bytes);
@@ -271,6 +299,9 @@ Status CheckClusterKnowsConfigs(const std::map<std::string, std::string>& overri
                                 uint32_t feature_level) {
   const auto is_new = [feature_level](const auto& one) {
     if (one.first.starts_with("errors.deadletterqueue.")) return feature_level < kQueueFeatureLevel;
+    if (one.first == "remote.storage.enable" && IsFlag(Trimmed(one.second), "true")) {
+      return feature_level < kBucketFeatureLevel;
+    }
     return feature_level < kKafka4SettingsFeatureLevel &&
            CameWithKafka4(one.first, Trimmed(one.second));
   };
@@ -317,7 +348,10 @@ CleanupPolicy CleanupPolicyOf(const std::map<std::string, std::string>& override
 
 Status CheckSettingsAgree(const std::map<std::string, std::string>& stored,
                           const std::map<std::string, std::optional<std::string>>& changes) {
-  if (!changes.contains("min.compaction.lag.ms") && !changes.contains("max.compaction.lag.ms")) {
+  const bool of_lags =
+      changes.contains("min.compaction.lag.ms") || changes.contains("max.compaction.lag.ms");
+  if (!of_lags && !changes.contains("remote.storage.enable") &&
+      !changes.contains("cleanup.policy")) {
     return {};
   }
   std::map<std::string, std::string> after = ValidOverrides(stored);
@@ -326,7 +360,12 @@ Status CheckSettingsAgree(const std::map<std::string, std::string>& stored,
     if (value) after[key] = *value;
   }
   TRY_ASSIGN(const TopicConfig config, ParseTopicConfig(after));
-  if (config.min_compaction_lag_ms <= config.max_compaction_lag_ms) return {};
+  if (config.tiers && CleanupPolicyOf(after).compacts) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "remote.storage.enable does not go with cleanup.policy=compact: a compacted topic "
+                 "is backed up, and stays on the disks"};
+  }
+  if (!of_lags || config.min_compaction_lag_ms <= config.max_compaction_lag_ms) return {};
   return Error{ErrorCode::kInvalidArgument,
                "min.compaction.lag.ms would be " + std::to_string(config.min_compaction_lag_ms) +
                    " and max.compaction.lag.ms " + std::to_string(config.max_compaction_lag_ms) +

@@ -50,6 +50,12 @@ struct TopicConfig {
   /// There are no segments of a partition. Less than 1 MiB of dirty records is compacted once it is
   /// this old, and the newest records are spared for so long, but for a minute at most.
   int64_t segment_ms = 604'800'000;
+  /// Its records go into the bucket, if the cluster has one.
+  bool uploads = true;
+  /// Uploaded records leave the disk, by the two limits below. Never true with `compacts`.
+  bool tiers = false;
+  int64_t local_retention_ms = -1;     // -1: no limit but retention_ms
+  int64_t local_retention_bytes = -1;  // -1: no limit but retention_bytes
 
   friend bool operator==(const TopicConfig&, const TopicConfig&) = default;
 };

@@ -27,6 +27,8 @@ jangada_library(jangada_controller
     controller_registration.cc
     admission.cc
     apply_record.cc
+    backup_changes.cc
+    backup_records.cc
     barrier_call.cc
     bootstrap.cc
     bootstrap_driver.cc
@@ -42,6 +44,7 @@ jangada_library(jangada_controller
     records.cc
     controller_client.cc
     records_envelope.cc
+    replica_check.cc
     requests.cc
     restored_cluster.cc
     security_records.cc

@@ -1,7 +1,6 @@
 #include "server/controller/apply_record.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "server/cluster/topic_config.h"
@@ -11,6 +10,7 @@
 #include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
+#include "server/controller/backup_changes.h"
 
 namespace jangada::server {
 namespace {
@@ -450,6 +450,11 @@ Result<int64_t> Apply(const record::AlterQueue& command, ClusterMetadata* metada
   return 0;
 }
 
+Result<int64_t> Apply(const record::ChangeBackup& command, ClusterMetadata* metadata) {
+  TRY(ApplyBackupChange(command.change, metadata));
+  return 0;
+}
+
 Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* metadata) {
   if (metadata->headers_true_from_ms == 0 && command.date_ms > 0) {
     metadata->headers_true_from_ms = NeverHeldATopic(*metadata) ? 1 : command.date_ms;
@@ -465,32 +470,6 @@ Result<int64_t> ApplyRecord(const record::Body& command, ClusterMetadata* metada
     return Error{ErrorCode::kUnavailable, "the cluster is still being bootstrapped: try again"};
   }
   return std::visit([metadata](const auto& body) { return Apply(body, metadata); }, command);
-}
-
-Status CheckReplicas(const ClusterMetadata& metadata, const std::vector<NodeId>& replicas,
-                     const std::vector<NodeId>& present) {
-  if (replicas.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "a partition needs at least one replica"};
-  }
-  std::set<NodeId> seen;
-  for (const NodeId node : replicas) {
-    const NodeInfo* info = metadata.FindNode(node);
-    if (info == nullptr || info->disk_id.IsZero()) {
-      return Error{ErrorCode::kInvalidArgument,
-                   Name(node) +
-                       " is not a member that can hold replicas: see `jangada cluster "
-                       "nodes`"};
-    }
-    if (info->removing && !Contains(present, node)) {
-      return Error{ErrorCode::kFailedPrecondition,
-                   Name(node) + " is being removed and gets no replicas"};
-    }
-    if (!seen.insert(node).second) {
-      return Error{ErrorCode::kInvalidArgument,
-                   Name(node) + " appears twice among the replicas of one partition"};
-    }
-  }
-  return {};
 }
 
 }  // namespace jangada::server

@@ -13,6 +13,7 @@
 #include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
+#include "server/controller/backup_changes.h"
 
 namespace jangada::server {
 namespace {
@@ -237,6 +238,12 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterQueue& request) 
   TRY(Configured(metadata(), request.change));
   TRY(CheckQueueLimits(metadata(), request.change));
   return record::Body(record::AlterQueue{request.change});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::ChangeBackup& request) const {
+  TRY(CheckNotFinalizing(kBucketFeatureLevel));
+  TRY_ASSIGN(BackupChange change, PlanBackupChange(metadata(), FitCandidates(), request.change));
+  return record::Body(record::ChangeBackup{std::move(change)});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {

@@ -76,6 +76,7 @@ class ControllerLeader {
   Result<record::Body> Plan(const request::AlterAcls& request) const;
   Result<record::Body> Plan(const request::AlterQuotas& request) const;
   Result<record::Body> Plan(const request::AlterQueue& request) const;
+  Result<record::Body> Plan(const request::ChangeBackup& request) const;
   Result<record::Body> Plan(const request::RegisterNode& request) const;
   Result<record::Body> Plan(const request::SettleReplicas& request) const;
   Result<record::Body> Plan(const request::FinalizeUpgrade& request) const;

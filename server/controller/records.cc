@@ -9,6 +9,7 @@
 #include "server/controller/records_envelope.h"
 #include "server/controller/security_records.h"
 #include "server/controller/upgrade.h"
+#include "server/controller/backup_records.h"
 
 namespace jangada::server::record {
 namespace {
@@ -333,6 +334,7 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
     case pb::Command::kAlterAcls: return ReadAlterAcls(in.alter_acls(), good);
     case pb::Command::kAlterQuotas: return ReadAlterQuotas(in.alter_quotas());
     case pb::Command::kAlterQueue: return ReadAlterQueue(in.alter_queue(), good);
+    case pb::Command::kChangeBackup: return ReadChangeBackup(in.change_backup(), good);
     case pb::Command::kStartCompaction: return Read(in.start_compaction(), good);
     case pb::Command::kRestoreCluster:
       return RestoreCluster{ReadUuid(in.restore_cluster().cluster_id(), good)};
@@ -444,6 +446,7 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   if (metadata.security) WriteSecurity(*metadata.security, out.mutable_security());
   if (metadata.quotas) WriteQuotas(*metadata.quotas, &out);
   if (metadata.queues) WriteQueues(*metadata.queues, &out);
+  if (metadata.backup) WriteBackup(*metadata.backup, out.mutable_backup());
   // A record of an older kind was turned into something that older programs cannot read.
   DCHECK(LevelOf(out) <= metadata.feature_level);
   return Serialize(out);
@@ -486,6 +489,9 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
   if (in.has_security()) metadata.security = ReadSecurity(in.security(), &good);
   metadata.quotas = ReadQuotas(in, &good);
   metadata.queues = ReadQueues(in, &good);
+  if (in.has_backup()) {
+    metadata.backup = std::make_shared<const BackupState>(ReadBackup(in.backup(), &good));
+  }
   if (!good || !metadata.HasDistinctGroups()) return Corrupt(kWhat);
   return metadata;
 }

@@ -22,6 +22,7 @@
 #include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
+#include "server/cluster/backup_state.h"
 
 namespace jangada::server::record {
 
@@ -202,11 +203,16 @@ struct AlterQueue {
   friend bool operator==(const AlterQueue&, const AlterQueue&) = default;
 };
 
+struct ChangeBackup {
+  BackupChange change;
+  friend bool operator==(const ChangeBackup&, const ChangeBackup&) = default;
+};
+
 using Body = std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode,
                           CreateTopic, DeleteTopic, AddPartitions, AlterTopicConfigs,
                           ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel,
                           TrashTopic, UndeleteTopic, PurgeTopics, AlterClusterConfigs, AlterUser,
-                          AlterAcls, AlterQuotas, StartCompaction, RestoreCluster, AlterQueue>;
+                          AlterAcls, AlterQuotas, StartCompaction, RestoreCluster, AlterQueue, ChangeBackup>;
 
 /// One kCommand entry of group 0.
 struct Command {

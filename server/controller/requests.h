@@ -20,6 +20,7 @@
 #include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
+#include "server/cluster/backup_state.h"
 
 namespace jangada::server::request {
 
@@ -186,13 +187,19 @@ struct AlterQueue : Repeatable<false> {
   static void Fields(auto& m, auto& v) { v(m.change); }
 };
 
+struct ChangeBackup : Repeatable<true> {
+  static constexpr uint32_t kLevel = kBucketFeatureLevel;
+  BackupChange change;
+  static void Fields(auto& m, auto& v) { v(m.change); }
+};
+
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
 using Request = std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs,
                              AllotProducerIds, MovePartition, AddNode, RemoveNode, RegisterNode,
                              SettleReplicas, CreateGroupsTopic, FinalizeUpgrade, EraseTopic,
                              UndeleteTopic, PurgeTopic, AlterClusterConfigs, AlterUser, AlterAcls,
-                             CreateTransactionsTopic, AlterQuotas, StartCompaction, AlterQueue>;
+                             CreateTransactionsTopic, AlterQuotas, StartCompaction, AlterQueue, ChangeBackup>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

@@ -19,6 +19,11 @@ void CopyAddresses(const NodeInfo& from, NodeInfo* to) {
 void TakeRestoredIdentity(const Uuid& cluster_id, ClusterMetadata* metadata) {
   metadata->cluster_id = cluster_id;
   metadata->restored = true;
+  if (metadata->backup) {  // the original may still own it
+    auto backup = std::make_shared<BackupState>(*metadata->backup);
+    backup->is_read_only = true;
+    metadata->backup = std::move(backup);
+  }
   for (auto& [id, node] : metadata->nodes) CopyAddresses(NodeInfo(), &node);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "server/groups/group_troubles.h"
+#include "server/cluster/backup_state.h"
 
 namespace jangada::server::groups {
 namespace {
@@ -160,6 +161,10 @@ void Coordinator::OnLeadershipLost() {
 
 GroupError Coordinator::CheckServing() const {
   const Status ready = replica_.CheckReadyLeader();
+  if (ready.ok() && options_.awaits_restore) {
+    const std::shared_ptr<const BackupState> backup = options_.metadata()->backup;
+    if (backup && backup->restore && !backup->restore->has_offsets) return GroupError::kLoading;
+  }
   if (ready.ok()) return GroupError::kNone;
   // Nothing was begun yet, so another node may be asked at once, also where this one shuts down.
   return ready.error().code == ErrorCode::kUnavailable ? GroupError::kLoading

@@ -53,6 +53,7 @@ struct CoordinatorOptions {
   TransactionCalls* transaction_calls = nullptr;  // see Participant
   size_t max_bytes = kMaxShardBytes;
   Workers* workers = nullptr;  // they match patterns; null: the shard does
+  bool awaits_restore = false;  // it serves once the metadata says that all offsets are restored
 };
 
 class Coordinator final : public ReplicatedLog {

@@ -3,7 +3,7 @@ jangada_library(jangada_node_services
   SOURCES peers/clock_watch.cc controller_recovery.cc controller_services.cc drain/drain.cc adapters/local_admin.cc adapters/local_recovery.cc node_services.cc
     checks/catch_up_check.cc upkeep/copy_checker.cc upkeep/damaged_store_remover.cc upkeep/eraser.cc upkeep/scrubber.cc upkeep/upkeep.cc
     peers/peer_directory.cc peers/peer_dispatcher.cc identity/rollback_guard.cc identity/saved_identity.cc peers/status_publisher.cc drain/stop_check.cc drain/stop_obstacle.cc
-  PUBLIC jangada_broker jangada_data_folder jangada_dynamic_config jangada_storage
+  PUBLIC jangada_backup jangada_broker jangada_data_folder jangada_dynamic_config jangada_storage
   PRIVATE jangada_log)
 
 # The composition root: threads, files, ports.

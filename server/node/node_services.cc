@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "server/cluster/feature_level.h"
 #include "server/controller/restored_cluster.h"
+#include "server/backup/local_backup.h"
+#include "server/bucket/bucket.h"
 
 namespace jangada::server {
 namespace {
@@ -31,7 +33,9 @@ NodeServices::NodeServices(const Config& config, SavedIdentity& identity, uint64
       dispatcher_(config, identity, metadata_, leaders_, peer_levels_),
       peers_(config.cluster.seed_nodes) {}
 
-NodeServices::~NodeServices() = default;
+NodeServices::~NodeServices() {
+  if (bucket_) bucket_->uploads().Stop();
+}
 
 void NodeServices::Assemble(const Surroundings& surroundings,
                             std::vector<storage::GroupState> loaded) {
@@ -42,6 +46,14 @@ void NodeServices::Assemble(const Surroundings& surroundings,
   on_current_ = surroundings.on_current;
   on_current_metadata_ = surroundings.on_current_metadata;
   on_config_ = surroundings.on_config;
+  PartitionOptions base = surroundings.base;
+  if (surroundings.objects != nullptr) {
+    const bucket::Tuning* tuning = surroundings.bucket_tuning;
+    bucket_ = std::make_unique<bucket::Bucket>(bucket::Bucket::Context{
+        config_.object_storage, tuning != nullptr ? *tuning : bucket::Tuning(),
+        *surroundings.objects, *surroundings.shards.front(), metadata_, base.workers});
+    base.bucket = bucket_.get();
+  }
   replicas_ = std::make_unique<ReplicaManager>(
       ReplicaManager::Context{.config = config_,
                               .store = *store_,
@@ -51,7 +63,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                               .date = date_,
                               .seed = seed_,
                               .shards = surroundings.shards,
-                              .base = surroundings.base,
+                              .base = base,
                               .peer_levels = &peer_levels_,
                               .cleaner = surroundings.cleaner,
                               .coordinator_bytes = surroundings.coordinator_bytes},
@@ -95,7 +107,24 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                      {.check = [this](const PeerIdentity& peer) { return CheckRollback(peer); },
                       .on_admitted = [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); },
                       .on_status = [this](const NodeStatus& status) { OnPeerStatus(status); }});
+  AssembleBackup(base.workers);
 }
+
+void NodeServices::AssembleBackup(Workers* workers) {
+  backup_ = std::make_unique<LocalBackup>(LocalBackup::Surroundings{
+      .bucket = bucket_.get(),
+      .replicas = *replicas_,
+      .broker = *broker_,
+      .transport = *network_,
+      .metadata = metadata_,
+      .date = date_,
+      .workers = workers,
+      .is_current = [this] { return !closed_ && controller_services_->controller().is_current(); },
+      .leads_controller = [this] { return controller_services_->replica().IsReadyLeader(); }});
+  dispatcher_.SetBackup(backup_.get());
+}
+
+BackupAdmin& NodeServices::backup() { return *backup_; }
 
 void NodeServices::OnStatusRound() {
   if (on_status_round_) on_status_round_();
@@ -195,6 +224,7 @@ void NodeServices::Close(Callback<> done) {
   closed_ = true;
   publisher_->Stop();
   upkeep_->Stop();
+  backup_->Stop();
   dispatcher_.SetControllerServices(nullptr);
   broker_->SetController(nullptr);
   broker_->handovers().Release();
@@ -335,6 +365,10 @@ Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::strin
                                           int32_t replication_factor) const {
   TRY_ASSIGN(const TopicConfig parsed, ParseTopicConfig(configs));
   TRY(CheckClusterKnowsConfigs(configs, metadata_.Get()->feature_level));
+  if (parsed.tiers && bucket_ == nullptr) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "topic config remote.storage.enable needs a bucket; set object_storage.url"};
+  }
   return CheckMinInsyncReplicas(
       EffectiveMinInsyncReplicas(parsed.min_insync_replicas, replication_factor),
       replication_factor);
@@ -374,6 +408,7 @@ void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
   const ClusterMetadataPtr before = metadata_.Get();
   metadata_.Set(metadata);
   broker_->queues().OnMetadata(*before, *metadata);
+  backup_->OnMetadata(*before, *metadata);
   controller_services_->NoteCurrency();
   FollowMetadata(*metadata);
   // Not while history is replayed: values that were unset long ago would be in force again.
@@ -432,6 +467,7 @@ void NodeServices::OnCurrent() {
   FollowClusterConfig();
   if (on_current_metadata_) on_current_metadata_(*metadata_.Get());
   upkeep_->remover.Start();
+  backup_->Start();
   if (on_current_) on_current_();
 }
 

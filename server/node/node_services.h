@@ -31,7 +31,18 @@
 #include "server/node/peers/status_publisher.h"
 #include "server/node/upkeep/upkeep.h"
 
+namespace jangada::storage {
+class ObjectStore;
+}
+
 namespace jangada::server {
+
+namespace bucket {
+class Bucket;
+struct Tuning;
+}  // namespace bucket
+class BackupAdmin;
+class LocalBackup;
 
 class NodeServices final : public ReplicasObserver,
                            private ControllerHost,
@@ -58,6 +69,8 @@ class NodeServices final : public ReplicasObserver,
     ScrubFile scrub_file = {};
     storage::Cleaner* cleaner = nullptr;  // see ReplicaContext
     int64_t preferred_live_us = Reconciler::Options().preferred_live_us;
+    storage::ObjectStore* objects = nullptr;        // null: the node has no bucket
+    const bucket::Tuning* bucket_tuning = nullptr;  // null: the default
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
@@ -81,6 +94,7 @@ class NodeServices final : public ReplicasObserver,
   LocalBroker& broker() { return *broker_; }
   ReplicaManager& replicas() { return *replicas_; }
   const PartitionLeaders& leaders() const { return leaders_; }
+  BackupAdmin& backup();
   Upkeep& upkeep() { return *upkeep_; }
   const StatusPublisher& publisher() const { return *publisher_; }
   /// nullptr: this node has not found its cluster yet, or is closed. On the controller's executor.
@@ -127,6 +141,7 @@ class NodeServices final : public ReplicasObserver,
   /// Nodes may have joined, moved or left.
   void FollowMetadata(const ClusterMetadata& metadata);
   void FollowClusterConfig();
+  void AssembleBackup(Workers* workers);
   void FindCluster();
   void StartController(const NodeIdentity& identity);
   void OnStatusRound();
@@ -171,8 +186,10 @@ class NodeServices final : public ReplicasObserver,
   ClusterClock date_;
   PeerLevels peer_levels_;
   PeerDispatcher dispatcher_;
+  std::unique_ptr<bucket::Bucket> bucket_;  // null: the node has none
   std::unique_ptr<ReplicaManager> replicas_;
   std::unique_ptr<LocalBroker> broker_;
+  std::unique_ptr<LocalBackup> backup_;
   std::unique_ptr<StatusPublisher> publisher_;
   std::unique_ptr<server::Drain> drain_;                     // owned by the controller's executor
   std::unique_ptr<Upkeep> upkeep_;                           // owned by the controller's executor

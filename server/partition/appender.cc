@@ -154,7 +154,8 @@ AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadersh
     return repeats ? CompareWithLog(batch, verdict.error()) : RefuseBatch(batch, verdict.error());
   }
   if (strange) {
-    const bool explained = core_.options().recreated || state_.producers().MayHaveForgotten();
+    const bool explained = core_.options().recreated || core_.options().is_restored ||
+ state_.producers().MayHaveForgotten();
     const Status first =
         unknown_producers_.Admit(*batch.producer, core_.executor().NowUs(), explained);
     if (!first.ok()) return RefuseBatch(batch, first.error());

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "server/cluster/cluster_clock.h"
+#include "server/partition/bucket/uploader.h"
+#include "base/troubles.h"
 
 namespace jangada::server {
 namespace {
@@ -12,6 +14,13 @@ namespace {
 constexpr int64_t kSparedMs = 60'000;
 constexpr int64_t kSoonUs = 20'000;
 constexpr uint64_t kPhases = 64;  // the partitions of a node check at different moments
+
+constexpr troubles::Trouble kNeedsLocalRecords{
+    .kind = "compaction_needs_local_records",
+    .severity = troubles::Severity::kWarning,
+    .what = "a compacted partition whose oldest records are only in the bucket",
+    .impact = "it is not compacted",
+    .next = "set cleanup.policy=compact,delete, and delete those records or let them expire"};
 
 }  // namespace
 
@@ -47,13 +56,25 @@ void Compactor::ArmTimer(int64_t delay_us) {
 void Compactor::Check() {
   times_.Note(NowUs(), context_.state.high_watermark());
   times_.ForgetUpTo(points().clean_point);
+  if (IsHeldByBucket()) return;
   AskMembers();
   if (proposals_ == 0) RaiseHorizon();
   if (proposals_ == 0) RaiseMisdatedHorizon();
   Measure();
 }
 
+/// A pass could remove the tombstone of a value that only the bucket holds.
+bool Compactor::IsHeldByBucket() {
+  if (context_.state.has_remote_records()) troubles::Note(kNeedsLocalRecords);
+  return context_.state.has_remote_records();
+}
+
 void Compactor::CompactNow(Callback<Result<int64_t>> done) {
+  if (IsHeldByBucket()) {
+    return done(Error{ErrorCode::kFailedPrecondition,
+                      std::string("this is ") + kNeedsLocalRecords.what + "; " +
+                          kNeedsLocalRecords.next});
+  }
   ordered_.push_back(std::move(done));
   Measure();
 }
@@ -172,6 +193,21 @@ int64_t Compactor::DirtAgeMs() const {
 void Compactor::Propose(const CompactCommand& command,
                         std::vector<Callback<Result<int64_t>>> waiting) {
   ++proposals_;
+  if (context_.uploader == nullptr) return Append(command, std::move(waiting));
+  // The bucket must get each record, and each tombstone above all, before a pass removes it.
+  auto on_uploaded = [this, alive = std::weak_ptr<bool>(life_), command,
+                      waiting = std::move(waiting)](Status uploaded) mutable {
+    if (alive.expired()) uploaded = Error{ErrorCode::kNotLeader, "the leader has changed; try again"};
+    if (uploaded.ok()) return Append(command, std::move(waiting));
+    if (!alive.expired()) --proposals_;
+    for (auto& done : waiting) done(uploaded.error());
+  };
+  context_.uploader->AwaitChunks(std::max(command.clean_point, command.delete_horizon),
+                                 std::move(on_uploaded));
+}
+
+void Compactor::Append(const CompactCommand& command,
+                       std::vector<Callback<Result<int64_t>>> waiting) {
   auto on_applied = [this, alive = std::weak_ptr<bool>(life_), clean_point = command.clean_point,
                      waiting = std::move(waiting)](const Result<Proposed>& proposed) mutable {
     if (!alive.expired()) --proposals_;

@@ -19,6 +19,8 @@
 
 namespace jangada::server {
 
+class Uploader;
+
 class Compactor {
  public:
   struct Context {  // all outlive the compactor
@@ -30,6 +32,7 @@ class Compactor {
     int64_t check_us;
     int64_t min_dirty_bytes;
     const std::function<int64_t()>& headers_true_from_ms;  // see PartitionOptions
+    Uploader* uploader = nullptr;  // null: the node has no bucket
   };
 
   /// It exists while its replica is the ready leader of a compacted topic.
@@ -60,6 +63,7 @@ class Compactor {
 
   void ArmTimer(int64_t delay_us);
   void Check();
+  bool IsHeldByBucket();
   void RaiseHorizon();
   void RaiseMisdatedHorizon();
   void AskMembers();
@@ -69,6 +73,7 @@ class Compactor {
   bool IsWorthCleaning() const;
   int64_t DirtAgeMs() const;
   void Propose(const CompactCommand& command, std::vector<Callback<Result<int64_t>>> waiting = {});
+  void Append(const CompactCommand& command, std::vector<Callback<Result<int64_t>>> waiting);
 
   const Context context_;
   AppendTimes times_;

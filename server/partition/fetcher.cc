@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/cleaner/cleaned_entries.h"
+#include "server/partition/bucket/tiered_log.h"
 
 namespace jangada::server {
 namespace {
@@ -13,6 +14,8 @@ constexpr int64_t kLongestWaitUs = 3'600'000'000;  // an hour; also keeps sums f
 constexpr int64_t kCatchUpUs = 500'000;
 /// Nothing wakes a reader when its follower falls behind or is cut off, so it asks this often.
 constexpr int64_t kLongestFollowerWaitUs = 1'000'000;
+
+constexpr int64_t kBucketPatienceUs = 5'000'000;  // see FetchRequest::awaits_bucket
 
 size_t PayloadBytes(const std::vector<raft::Entry>& entries) {
   size_t bytes = 0;
@@ -50,6 +53,7 @@ void Fetcher::Read(FetchRequest request, Done done) {
               .deadline_us = core_.executor().NowUs() + wait_us,
               .abandoned = std::move(request.abandoned),
               .read_committed = request.read_committed,
+              .awaits_bucket = request.awaits_bucket,
               .done = std::move(done),
               .follower_log = request.follower_may_serve ? std::optional(replica_.log_generation())
                                                          : std::nullopt});
@@ -79,6 +83,7 @@ void Fetcher::StartFetch(Fetch fetch) {
   if (fetch.offset > state_.high_watermark()) return StartFetchBeyondEnd(std::move(fetch));
   const bool wants_nothing = fetch.max_bytes == 0 && !fetch.at_least_one_batch;
   if (wants_nothing) return AnswerFetch(std::move(fetch), {});
+  if (state_.IsRemote(fetch.offset)) return StartRemoteFetch(std::move(fetch));
   if (fetch.offset >= EndFor(fetch)) return OnFetched(std::move(fetch), std::vector<raft::Entry>());
   fetch.cleaned = replica_.cleaning().mark().clean_point;
   fetch.revision = replica_.cleaning().revision();
@@ -109,6 +114,7 @@ void Fetcher::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
   if (core_.in_trash()) return fetch.done(PartitionClosed());
   if (const Status serves = CheckServes(fetch); !serves.ok()) return fetch.done(serves.error());
   if (fetch.offset < state_.log_start_offset()) return fetch.done(OutOfRange(fetch.offset));
+  if (state_.IsRemote(fetch.offset)) return StartFetch(std::move(fetch));  // trimmed meanwhile
   if (!read.ok()) return fetch.done(replica_.IsReadyLeader() ? read.error() : AskTheLeader());
   const int64_t end = EndFor(fetch);
   if (fetch.offset >= end) read->clear();
@@ -131,7 +137,7 @@ void Fetcher::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
   AnswerFetch(std::move(fetch), *read);
 }
 
-void Fetcher::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries) {
+FetchResult Fetcher::ResultOf(const Fetch& fetch, const std::vector<raft::Entry>& entries) {
   FetchResult result{.batches = {},
                      .high_watermark = state_.high_watermark(),
                      .log_start_offset = state_.log_start_offset(),
@@ -147,6 +153,11 @@ void Fetcher::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries) 
                               .leader_epoch = static_cast<int32_t>(entry.term),
                               .bytes = entry.payload});
   }
+  return result;
+}
+
+void Fetcher::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries) {
+  FetchResult result = ResultOf(fetch, entries);
   if (!fetch.read_committed || result.batches.empty() ||
       fetch.offset > state_.last_abort_offset()) {
     return fetch.done(std::move(result));
@@ -171,7 +182,9 @@ void Fetcher::AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_off
                  if (!aborted.ok()) {
                    return fetch.done(replica_.IsReadyLeader() ? aborted.error() : AskTheLeader());
                  }
-                 if (MayHaveLostAborts(fetch)) return StartFetch(std::move(fetch));
+                 if (MayHaveLostAborts(fetch) || state_.IsRemote(fetch.offset)) {
+return StartFetch(std::move(fetch));
+}
                  for (const storage::AbortedTransaction& one : *aborted) {
                    result.aborted.push_back({one.producer_id, one.first_offset});
                  }
@@ -185,6 +198,47 @@ bool Fetcher::MayHaveLostAborts(const Fetch& fetch) const {
   const int64_t horizon = state_.compaction().points().delete_horizon;
   return std::max(fetch.offset, fetch.cleaned) < horizon &&
          replica_.cleaning().HasRewrittenSince(fetch.revision);
+}
+
+// ---- records that only the bucket holds ----
+
+void Fetcher::StartRemoteFetch(Fetch fetch) {
+  const int64_t wait_us = std::max<int64_t>(0, fetch.deadline_us - core_.executor().NowUs()) +
+                          (fetch.awaits_bucket ? kBucketPatienceUs : 0);
+  const int64_t offset = fetch.offset;
+  const size_t max_bytes = fetch.max_bytes;
+  TieredLog(core_).ReadRemote(
+      offset, max_bytes, wait_us,
+      [this, alive = core_.life(), end = state_.chunks().index().end_offset,
+       fetch = std::move(fetch)](Result<bucket::RemoteRecords> read) mutable {
+        if (alive.expired()) return fetch.done(PartitionClosed());
+        OnRemoteRead(std::move(fetch), std::move(read), end);
+      });
+}
+
+/// A failure is never "out of range": a consumer would begin anew, and skip the records.
+void Fetcher::OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int64_t chunks_end) {
+  if (core_.in_trash()) return fetch.done(PartitionClosed());
+  if (const Status serves = CheckServes(fetch); !serves.ok()) return fetch.done(serves.error());
+  if (fetch.offset < state_.log_start_offset()) return fetch.done(OutOfRange(fetch.offset));
+  if (!read.ok()) return fetch.done(replica_.IsReadyLeader() ? read.error() : AskTheLeader());
+  std::vector<raft::Entry>& entries = read->entries;
+  if (read->is_pending && fetch.awaits_bucket) {
+    return fetch.done(Error{ErrorCode::kUnavailable, "the bucket is slow to answer; try again"});
+  }
+  // The topic was compacted once, and has no record here.
+  if (!read->is_pending &&
+      (entries.empty() || storage::EndOfRecords(entries.front()) <= fetch.offset)) {
+    fetch.offset = entries.empty() ? chunks_end : EndOf(entries.front());
+    return StartFetch(std::move(fetch));
+  }
+  FetchResult result = ResultOf(fetch, entries);
+  if (fetch.read_committed && !result.batches.empty()) {
+    for (const storage::AbortedTransaction& one : read->aborted) {
+      result.aborted.push_back({one.producer_id, one.first_offset});
+    }
+  }
+  fetch.done(std::move(result));
 }
 
 // ---- long polls ----

@@ -20,6 +20,10 @@
 
 namespace jangada::server {
 
+namespace bucket {
+struct RemoteRecords;
+}
+
 class Fetcher {
  public:
   using Done = Callback<Result<FetchResult>>;
@@ -54,6 +58,7 @@ class Fetcher {
     int64_t deadline_us = 0;
     std::shared_ptr<const CancellationToken> abandoned;
     bool read_committed = false;
+    bool awaits_bucket = true;
     Done done;
     /// Where a follower may serve: Replica::log_generation() when the fetch came.
     std::optional<uint64_t> follower_log = {};
@@ -74,7 +79,10 @@ class Fetcher {
   Status CheckServes(const Fetch& fetch) const;
   void StartFetch(Fetch fetch);
   void StartFetchBeyondEnd(Fetch fetch);
+  void StartRemoteFetch(Fetch fetch);
+  void OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int64_t chunks_end);
   void OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read);
+  FetchResult ResultOf(const Fetch& fetch, const std::vector<raft::Entry>& entries);
   void AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries);
   void AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_offset);
   bool MayHaveLostAborts(const Fetch& fetch) const;

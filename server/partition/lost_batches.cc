@@ -20,7 +20,7 @@ constexpr size_t kReadBytes = 1 << 20;
 // It reads first: a leader that has just started knows of no damage, and a disk may have come back.
 void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready);
-  base_offset = std::max(base_offset, state_.log_start_offset());
+  base_offset = std::max(base_offset, state_.local_start_offset());
   if (base_offset >= std::min(end_offset, state_.high_watermark())) {
     return RepeatDecisions(std::move(done));
   }

@@ -19,7 +19,7 @@ bool WasGivenUp(const raft::Entry& entry) {
 /// It reads at most what was written while one transaction was open.
 void FindLoss(const PartitionCore& core, int64_t offset, int64_t end_offset,
               Callback<Result<bool>> done) {
-  offset = std::max(offset, core.state().log_start_offset());
+  offset = std::max(offset, core.state().local_start_offset());
   if (offset >= end_offset) return done(false);
   auto on_read = [&core, alive = core.life(), end_offset,
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {

@@ -10,6 +10,7 @@
 #include "server/partition/retention.h"
 #include "storage/record_batch/marker.h"
 #include "storage/record_batch/record_batch.h"
+#include "server/partition/bucket/tiered_log.h"
 
 namespace jangada::server {
 namespace {
@@ -109,18 +110,42 @@ void OffsetFinder::ListOffset(int64_t timestamp_ms, Done done) {
     if (timestamp_ms == kLatestOffset) return done(Listed(state_.high_watermark(), -1));
     if (timestamp_ms == kEarliestOffset) return done(Listed(state_.log_start_offset(), -1));
     if (timestamp_ms == kMaxTimestampOffset) return ListMaxTimestamp(std::move(done));
+    if (timestamp_ms == kEarliestLocalOffset) return done(Listed(state_.local_start_offset(), -1));
+    if (timestamp_ms == kLatestUploadedOffset || timestamp_ms == kEarliestPendingUploadOffset) {
+      const bucket::ChunkIndex& index = state_.chunks().index();
+      const int64_t offset = index.end_offset - (timestamp_ms == kLatestUploadedOffset ? 1 : 0);
+      return done(index.extents.empty() ? ListedOffset{} : Listed(offset, -1));
+    }
     if (timestamp_ms < 0) {
       return done(Error{ErrorCode::kInvalidArgument,
                         "timestamp " + std::to_string(timestamp_ms) +
-                            " is neither a time (0 or more) nor -1, -2 or -3"});
+                            " is neither a time (0 or more) nor one of -1 to -6"});
     }
-    ListByTime(timestamp_ms, std::move(done));
+    SeekRemote(state_.log_start_offset(), timestamp_ms, std::move(done));
   });
 }
 
 // ---- the greatest timestamp ----
 
+/// After a restore the peaks know nothing of the records that stayed in the bucket.
 void OffsetFinder::ListMaxTimestamp(Done done) {
+  int64_t remote_ms = -1;
+  for (const bucket::Extent& extent : state_.chunks().index().extents) {
+    remote_ms = std::max(remote_ms, extent.max_timestamp_ms);
+  }
+  if (!state_.has_remote_records() || remote_ms < 0 ||
+      remote_ms < state_.latest_peak().value_or(TimePeak()).timestamp_ms) {
+    return ListPeak(std::move(done));
+  }
+  SeekRemote(state_.log_start_offset(), remote_ms,
+             [this, alive = core_.life(),
+              done = std::move(done)](const Result<ListedOffset>& found) mutable {
+               if (!found.ok() || found->offset >= 0) return done(found);
+               alive.expired() ? done(PartitionClosed()) : ListPeak(std::move(done));
+             });
+}
+
+void OffsetFinder::ListPeak(Done done) {
   const std::optional<TimePeak> peak = state_.latest_peak();
   if (!peak) return done(ListedOffset{});
   const int64_t start = state_.log_start_offset();
@@ -156,7 +181,7 @@ void OffsetFinder::FindGreatest(int64_t offset, Done done) {
           then(best.offset < 0 ? ListedOffset{} : Listed(best.offset, best.timestamp_ms));
         });
   };
-  replica_.ReadOffset(offset, 1, std::move(on_read));
+  TieredLog(core_).Read(offset, 1, std::move(on_read));
 }
 
 /// Peaks below the clean point may name records that are gone. From `end_offset` on none is greater
@@ -180,20 +205,37 @@ void OffsetFinder::ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak 
           FindGreatest(std::max(peak.base_offset, state_.log_start_offset()), std::move(then));
         });
   };
-  replica_.ReadOffset(std::max(offset, state_.log_start_offset()), kScanBytes, std::move(on_read));
+  TieredLog(core_).Read(std::max(offset, state_.log_start_offset()), kScanBytes, std::move(on_read));
 }
 
 // ---- by time ----
 
+/// No record below `offset` is so late. The index and the footers lead to the block that has one.
+void OffsetFinder::SeekRemote(int64_t offset, int64_t timestamp_ms, Done done) {
+  if (!state_.IsRemote(offset)) return ListByTime(timestamp_ms, std::move(done));
+  TieredLog(core_).SeekTime(
+      offset, timestamp_ms,
+      [this, alive = core_.life(), timestamp_ms, end = state_.chunks().index().end_offset,
+       done = std::move(done)](const Result<std::optional<int64_t>>& found) mutable {
+        if (alive.expired()) return done(PartitionClosed());
+        if (!found.ok()) return done(found.error());
+        const int64_t from = std::max(found->value_or(end), state_.log_start_offset());
+        if (!state_.IsRemote(from)) return ListByTime(timestamp_ms, std::move(done));
+        ScanForTime(from, timestamp_ms, std::move(done));
+      });
+}
+
+/// In the local log.
 void OffsetFinder::ListByTime(int64_t timestamp_ms, Done done) {
-  replica_.FindTimestamp(timestamp_ms, [this, alive = core_.life(), timestamp_ms,
+  replica_.FindTimestamp(timestamp_ms, [this, alive = core_.life(), timestamp_ms, start = state_.local_start_offset(),
                                         done = std::move(done)](
                                            const Result<storage::OffsetAndTime>& found) mutable {
     if (alive.expired()) return done(PartitionClosed());
+    if (state_.IsRemote(start)) return SeekRemote(start, timestamp_ms, std::move(done));  // trimmed
     if (!found.ok()) return done(found.error());
-    if (found->offset >= 0 && found->offset < state_.log_start_offset()) {
+    if (found->offset >= 0 && found->offset < state_.local_start_offset()) {
       // It was removed, yet lies on the disk still.
-      return ScanForTime(state_.log_start_offset(), timestamp_ms, std::move(done));
+      return ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
     }
     if (!HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms())) {
       return done(found->offset < 0 ? ListedOffset{} : Listed(found->offset, found->timestamp_ms));
@@ -202,19 +244,19 @@ void OffsetFinder::ListByTime(int64_t timestamp_ms, Done done) {
     // it, only the records can tell.
     constexpr int64_t kProbedOffsets = 8;  // some may be markers
     const int64_t end = found->offset < 0 ? state_.high_watermark() : found->offset;
-    ScanForTime(std::max(state_.log_start_offset(), end - kProbedOffsets), timestamp_ms,
+    ScanForTime(std::max(state_.local_start_offset(), end - kProbedOffsets), timestamp_ms,
                 [this, alive, timestamp_ms, end,
                  done = std::move(done)](const Result<ListedOffset>& probed) mutable {
                   if (alive.expired()) return done(PartitionClosed());
                   if (!probed.ok() || probed->offset < 0 || probed->offset >= end)
                     return done(probed);
-                  ScanForTime(state_.log_start_offset(), timestamp_ms, std::move(done));
+                  ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
                 });
   });
 }
 
 void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done done) {
-  replica_.ReadOffset(
+  TieredLog(core_).Read(
       from_offset, kScanBytes,
       [this, alive = core_.life(), from_offset, timestamp_ms,
        done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
@@ -230,9 +272,11 @@ void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done d
               return FirstIn(entries, from_offset, timestamp_ms, trusted);
             },
             std::move(done),
-            [this, next, timestamp_ms](const storage::OffsetAndTime& first, Done then) {
+            [this, next, timestamp_ms, was_remote = state_.IsRemote(from_offset)](const storage::OffsetAndTime& first, Done then) {
               if (first.offset >= 0) return then(Listed(first.offset, first.timestamp_ms));
-              ScanForTime(std::max(next, state_.log_start_offset()), timestamp_ms, std::move(then));
+              const int64_t from = std::max(next, state_.log_start_offset());
+              if (was_remote) return SeekRemote(from, timestamp_ms, std::move(then));
+              ScanForTime(from, timestamp_ms, std::move(then));
             });
       });
 }

@@ -29,9 +29,11 @@ class OffsetFinder {
   ListedOffset Listed(int64_t offset, int64_t timestamp_ms) const;
 
   void ListMaxTimestamp(Done done);
+  void ListPeak(Done done);
   void FindGreatest(int64_t offset, Done done);
   void ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak best, Done done);
 
+  void SeekRemote(int64_t offset, int64_t timestamp_ms, Done done);
   void ListByTime(int64_t timestamp_ms, Done done);
   void ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done done);
 

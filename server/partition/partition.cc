@@ -4,8 +4,18 @@
 #include <utility>
 
 #include "server/partition/compactor.h"
+#include "server/partition/bucket/bucket_leader.h"
+#include "server/partition/bucket/restorer.h"
 
 namespace jangada::server {
+
+namespace {
+
+Error BeingRestored() {
+  return {ErrorCode::kUnavailable, "the partition is being restored from the bucket; try again"};
+}
+
+}  // namespace
 
 // ---- the state machine ----
 
@@ -26,7 +36,7 @@ class Partition::Machine final : public StateMachine {
                                 "a partition's log has a command that this program does not know; "
                                 "run the version that wrote it"});
     }
-    const int64_t old_log_start = state_.log_start_offset();
+    const int64_t old_log_start = state_.local_start_offset();
     const int64_t old_stable_offset = state_.last_stable_offset();
     command ? state_.Apply(entry, *command) : state_.Apply(entry);
     if (command) partition_.OnCommand(*command);
@@ -35,6 +45,7 @@ class Partition::Machine final : public StateMachine {
   Bytes EncodeState() const override { return state_.Encode(); }
   bool AppliedEverything() const override { return !stuck_; }
   int64_t log_start_offset() const override { return state_.log_start_offset(); }
+  int64_t local_start_offset() const override { return state_.local_start_offset(); }
   CleanPoints clean_points() const override { return state_.compaction().points(); }
   Result<CleanPoints> CleanPointsIn(std::string_view state, int64_t next_offset) const override {
     PartitionState decoded(options_.max_producers);
@@ -79,11 +90,13 @@ void Partition::OnCommand(const PartitionCommand& command) {
   if (const auto* open = std::get_if<queues::OpenQueue>(&command)) queues_.OnReplaced(open->id);
   if (const auto* close = std::get_if<queues::CloseQueue>(&command)) queues_.OnReplaced(close->id);
   queues_.CountRuns();
+  if (!std::holds_alternative<bucket::BucketCommand>(command)) core_.CountQueueChange();
+  if (restorer_ != nullptr && !core_.is_restoring()) OnLeaderReady();
 }
 
 void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
                           int64_t old_stable_offset) {
-  if (state_.log_start_offset() != old_log_start) replica_.OnLogStartMoved();
+  if (state_.local_start_offset() != old_log_start) replica_.OnLogStartMoved();
   appender_.OnEntryApplied();
   fetcher_.OnEntryApplied(entry, old_stable_offset);
   queues_.OnLogChanged();
@@ -91,9 +104,14 @@ void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
   appender_.OnBatchApplied(entry);
   trimmer_.OnBatchApplied();
   fetcher_.OnBatchApplied(entry);
+  if (bucket_leader_ != nullptr) bucket_leader_->uploader.OnBatchApplied(entry.payload.size());
 }
 
 void Partition::OnLeaderReady() {
+  const bool has_bucket = core_.options().bucket != nullptr;
+  restorer_ = has_bucket && core_.is_restoring() ? std::make_unique<Restorer>(core_) : nullptr;
+  if (core_.is_restoring()) return;
+  if (has_bucket) bucket_leader_ = std::make_unique<BucketLeader>(core_);
   trimmer_.OnLeaderReady();
   producer_expiry_.OnLeaderReady();
   UpdateCompactor();
@@ -106,13 +124,17 @@ void Partition::OnLeadershipLost() {
   trimmer_.OnLeadershipLost();
   producer_expiry_.OnLeadershipLost();
   compactor_.reset();
+  bucket_leader_.reset();
+  restorer_.reset();
   appender_.OnLeadershipLost();
   queues_.OnLeadershipLost();
   fetcher_.OnLeadershipLost();
 }
 
 void Partition::UpdateCompactor() {
-  if (!core_.config().compacts || !replica_.IsReadyLeader()) return compactor_.reset();
+  if (!core_.config().compacts || !replica_.IsReadyLeader() || core_.is_restoring()) {
+return compactor_.reset();
+}
   if (compactor_ != nullptr) return compactor_->OnConfigChanged();
   compactor_ = std::make_unique<Compactor>(
       Compactor::Context{.shard = core_.context(),
@@ -122,7 +144,8 @@ void Partition::UpdateCompactor() {
                          .config = core_.config(),
                          .check_us = core_.options().compaction_check_us,
                          .min_dirty_bytes = core_.options().min_dirty_bytes,
-                         .headers_true_from_ms = core_.options().headers_true_from_ms});
+                         .headers_true_from_ms = core_.options().headers_true_from_ms,
+ .uploader = bucket_leader_ ? &bucket_leader_->uploader : nullptr});
 }
 
 // ---- life ----
@@ -156,27 +179,33 @@ void Partition::UpdateTopic(const std::string& name, bool in_trash) {
 // ---- requests ----
 
 void Partition::Append(ProduceRequest request, Callback<Result<ProduceResult>> done) {
+  if (core_.is_restoring()) return done(BeingRestored());
   appender_.Append(std::move(request), std::move(done));
 }
 
 void Partition::Read(FetchRequest request, Callback<Result<FetchResult>> done) {
+  if (core_.is_restoring()) return done(BeingRestored());
   fetcher_.Read(std::move(request), std::move(done));
 }
 
 void Partition::ListOffset(int64_t timestamp_ms, Callback<Result<ListedOffset>> done) {
+  if (core_.is_restoring()) return done(BeingRestored());
   offset_finder_.ListOffset(timestamp_ms, std::move(done));
 }
 
 void Partition::FindEpochEnd(int32_t epoch, Callback<Result<EpochEnd>> done) {
+  if (core_.is_restoring()) return done(BeingRestored());
   offset_finder_.FindEpochEnd(epoch, std::move(done));
 }
 
 void Partition::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done) {
+  if (core_.is_restoring()) return done(BeingRestored());
   trimmer_.DeleteRecords(offset, std::move(done));
 }
 
 void Partition::Compact(Callback<Result<int64_t>> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  if (core_.is_restoring()) return done(BeingRestored());
   if (compactor_ == nullptr) {
     return done(Error{ErrorCode::kFailedPrecondition,
                       "the topic is not compacted; set cleanup.policy=compact first"});

@@ -9,7 +9,7 @@
 // (surely not done), kUnavailable (about to lead, surely not done), kShuttingDown.
 //
 // Parts with their own state do the work: Appender, Fetcher, OffsetFinder, Trimmer, ProducerExpiry,
-// Compactor, LostBatches and PartitionQueues. They share a PartitionCore. The partition hands them
+// Compactor, LostBatches, PartitionQueues, BucketLeader and Restorer. They share a PartitionCore. The partition hands them
 // its calls and the events of its state machine.
 #pragma once
 
@@ -38,7 +38,9 @@
 
 namespace jangada::server {
 
+struct BucketLeader;
 class Compactor;
+class Restorer;
 
 class Partition final : public ReplicatedLog {
  public:
@@ -75,7 +77,7 @@ class Partition final : public ReplicatedLog {
   void Read(FetchRequest request, Callback<Result<FetchResult>> done);
 
   /// Linearizable. `timestamp_ms`, or kLatestOffset (the high watermark), kEarliestOffset,
-  /// kMaxTimestampOffset. Also kTimeout.
+  /// kMaxTimestampOffset and their like. Also kTimeout.
   void ListOffset(int64_t timestamp_ms, Callback<Result<ListedOffset>> done);
 
   /// See Broker::FindEpochEnd.
@@ -97,6 +99,12 @@ class Partition final : public ReplicatedLog {
   void GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done);
 
   queues::PartitionQueues& queues() { return queues_; }
+
+  /// nullptr unless it serves as the leader, on a node with a bucket.
+  BucketLeader* bucket_leader() { return bucket_leader_.get(); }
+  /// nullptr unless it leads, and waits for its records from the bucket.
+  Restorer* restorer() { return restorer_.get(); }
+  const PartitionCore& core() const { return core_; }
 
   /// For the markers that coordinators send, and for operators.
   Participant& participant() { return appender_.participant(); }
@@ -129,6 +137,8 @@ class Partition final : public ReplicatedLog {
   OffsetFinder offset_finder_;
   Trimmer trimmer_;
   ProducerExpiry producer_expiry_;
+  std::unique_ptr<Restorer> restorer_;
+  std::unique_ptr<BucketLeader> bucket_leader_;
   std::unique_ptr<Compactor> compactor_;  // while it leads a compacted topic
   LostBatches lost_batches_;
   queues::PartitionQueues queues_;

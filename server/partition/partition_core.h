@@ -46,6 +46,12 @@ class PartitionCore {
   }
   void UpdateConfig(const TopicConfig& config) { config_ = config; }
 
+  /// Then it takes no records and serves no reader, whatever its replica's role.
+  bool is_restoring() const { return options_.awaits_restore && !state_.chunks().is_restored(); }
+  /// Counts the commands of queues that were applied here.
+  uint64_t queue_changes() const { return queue_changes_; }
+  void CountQueueChange() { ++queue_changes_; }
+
   /// kOffsetOutOfRange, which names the valid range.
   Error OutOfRange(int64_t offset) const {
     return {ErrorCode::kOffsetOutOfRange,
@@ -75,6 +81,7 @@ class PartitionCore {
   TopicPartition where_ = options_.where;
   bool in_trash_ = options_.in_trash;
   TopicConfig config_ = options_.config;
+  uint64_t queue_changes_ = 0;
 };
 
 }  // namespace jangada::server

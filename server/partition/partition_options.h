@@ -17,6 +17,10 @@
 
 namespace jangada::server {
 
+namespace bucket {
+class Bucket;
+}
+
 struct PartitionOptions {
   TopicPartition where;
   ReplicaOptions replica;
@@ -37,6 +41,11 @@ struct PartitionOptions {
   int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
   queues::QueueHost* queue_host = nullptr;  // null: the partition serves no queue
   std::shared_ptr<queues::QueueMemory> queue_memory = {};  // the node's; set with the host
+  bucket::Bucket* bucket = nullptr;                        // the node's; null: it has none
+  Uuid topic_id = {};
+  bool is_restored = false;       // from a bucket, now or earlier: producers may be older than its log
+  bool awaits_restore = false;    // it serves once its log says that the restore has ended
+  bool restores_locally = false;  // that restore downloads the chunks
   /// The cluster's.
   std::function<uint32_t()> feature_level = [] { return kNewestFeatureLevel; };
   /// A batch that was appended before this date may have a wrong max timestamp in its header.

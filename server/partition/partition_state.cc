@@ -17,6 +17,7 @@ constexpr uint8_t kStateWithTransactionsVersion = 2;
 constexpr uint8_t kCompactedStateVersion = 3;
 constexpr uint8_t kStateWithDeletedRecordsEndVersion = 4;
 constexpr uint8_t kStateWithQueuesVersion = 5;
+constexpr uint8_t kStateWithChunksVersion = 6;
 constexpr uint8_t kCommandVersion = 1;
 // Never renumber: on disk.
 constexpr uint8_t kTrim = 1;
@@ -28,6 +29,7 @@ constexpr uint8_t kTrimBehindRecords = 6;
 constexpr uint8_t kOpenQueue = 7;
 constexpr uint8_t kCloseQueue = 8;
 constexpr uint8_t kSettleQueue = 9;
+constexpr uint8_t kBucket = 10;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -49,6 +51,13 @@ std::optional<PartitionCommand> DecodeFields(std::string_view bytes) {
   Command command;
   in(command);
   if (!in.AtEnd()) return std::nullopt;
+  return command;
+}
+
+std::optional<PartitionCommand> DecodeBucketCommand(std::string_view bytes) {
+  std::optional<PartitionCommand> command = DecodeFields<bucket::BucketCommand>(bytes);
+  constexpr auto kLast = bucket::BucketCommand::Kind::kEndRestore;
+  if (command && std::get<bucket::BucketCommand>(*command).kind > kLast) command.reset();
   return command;
 }
 
@@ -98,6 +107,9 @@ Bytes EncodeCommand(const PartitionCommand& command) {
   } else if (const auto* settle = std::get_if<queues::SettleQueue>(&command)) {
     AppendBig<uint8_t>(&out, kSettleQueue);
     out += EncodeFields(*settle);
+  } else if (const auto* of_bucket = std::get_if<bucket::BucketCommand>(&command)) {
+    AppendBig<uint8_t>(&out, kBucket);
+    out += EncodeFields(*of_bucket);
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -126,6 +138,7 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
   if (kind == kOpenQueue) return DecodeFields<queues::OpenQueue>(in.Take(in.remaining()));
   if (kind == kCloseQueue) return DecodeFields<queues::CloseQueue>(in.Take(in.remaining()));
   if (kind == kSettleQueue) return DecodeFields<queues::SettleQueue>(in.Take(in.remaining()));
+  if (kind == kBucket) return DecodeBucketCommand(in.Take(in.remaining()));
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();
@@ -221,9 +234,33 @@ void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& com
     has_transactions_ = true;
     transactions_.Begin(*begun);
   } else if (const auto* compact = std::get_if<CompactCommand>(&command)) {
+    const int64_t old_horizon = compaction_.points().delete_horizon;
     compaction_.Apply(*compact, high_watermark_);
-    transactions_.EndBelow(compaction_.points().clean_point);
+    const CleanPoints points = compaction_.points();
+    transactions_.EndBelow(points.clean_point);
+    if (points.delete_horizon > old_horizon) {
+      chunks_.OnDeleteHorizon(points.delete_horizon, log_start_offset_);
+    }
+  } else if (const auto* of_bucket = std::get_if<bucket::BucketCommand>(&command)) {
+    ApplyBucket(entry.term, *of_bucket);
   }
+}
+
+void PartitionState::ApplyBucket(raft::Term term, const bucket::BucketCommand& command) {
+  const bool was_restored = chunks_.is_restored();
+  if (command.kind == bucket::BucketCommand::Kind::kEndRestore && !was_restored) {
+    Trim({command.offset});
+  }
+  chunks_.Apply(command, {.term = term,
+                          .log_start_offset = log_start_offset_,
+                          .high_watermark = high_watermark_,
+                          .delete_horizon = compaction_.points().delete_horizon});
+  if (was_restored || !chunks_.is_restored()) return;
+  queues_ = queues::QueueStates::Decode(command.queues, high_watermark_).value_or(queues_);
+  // Their last batches may be lost, and they could never fill that hole in their sequence.
+  producers_.Clear();
+  // Whichever former epoch a consumer knows, its records end where the restored ones do.
+  epochs_ = {{.term = 1, .first_offset = 0}};
 }
 
 void PartitionState::Trim(const TrimCommand& trim) {
@@ -232,6 +269,7 @@ void PartitionState::Trim(const TrimCommand& trim) {
     if (records_end > log_start_offset_) deleted_records_end_offset_ = records_end;
     log_start_offset_ = offset;
     queues_.Trim(offset, records_end);
+    chunks_.Trim(offset, high_watermark_);
   }
   // The run of offsets (or batch) that log_start_offset_ may lie inside of stays.
   while (epochs_.size() > 1 && epochs_[1].first_offset <= log_start_offset_) {
@@ -277,6 +315,10 @@ std::optional<TimePeak> PartitionState::first_dirty_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  if (!chunks_.is_unused()) {
+    AppendBig<uint8_t>(&out, kStateWithChunksVersion);
+    AppendSized(&out, chunks_.Encode());
+  }
   if (!queues_.is_unused()) {
     AppendBig<uint8_t>(&out, kStateWithQueuesVersion);
     AppendSized(&out, queues_.Encode());
@@ -325,10 +367,17 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   last_abort_offset_ = -1;
   compaction_ = {};
   queues_ = {};
+  chunks_ = bucket::BucketState::Unused(log_start_offset);
   if (state.empty()) return Status();
 
   ByteReader in(state);
   auto version = in.Big<uint8_t>();
+  if (version == kStateWithChunksVersion) {
+    std::optional<bucket::BucketState> chunks = bucket::BucketState::Decode(in.Sized());
+    version = in.Big<uint8_t>();
+    if (!in.ok() || !chunks || chunks->index().end_offset > next_offset) return Damaged();
+    chunks_ = *std::move(chunks);
+  }
   if (version == kStateWithQueuesVersion) {
     std::optional<queues::QueueStates> queues =
         queues::QueueStates::Decode(in.Sized(), next_offset);

@@ -1,5 +1,5 @@
 // PartitionState: what a partition's log results in: where it starts and ends, which term wrote
-// what, its idempotent producers, open transactions and queues. A pure function of committed
+// what, its idempotent producers, open transactions, queues and chunks. A pure function of committed
 // entries: equal logs give equal states, whether applied live, replayed after a restart or taken
 // from a checkpoint. No clock; time comes in with entries only. Owned by a shard.
 #pragma once
@@ -20,6 +20,7 @@
 #include "server/partition/open_transactions.h"
 #include "server/partition/producers.h"
 #include "server/partition/queues/queue_states.h"
+#include "server/bucket/bucket_state.h"
 
 namespace jangada::server {
 
@@ -52,8 +53,8 @@ struct GiveUpCommand {
 /// BeginTransaction: from kTransactionsFeatureLevel on.
 using PartitionCommand =
     std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction,
-                 CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue>;
-static_assert(std::variant_size_v<PartitionCommand> == 8,
+                 CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue, bucket::BucketCommand>;
+static_assert(std::variant_size_v<PartitionCommand> == 9,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 
@@ -100,6 +101,12 @@ class PartitionState {
   int64_t high_watermark() const { return high_watermark_; }
   /// Lowest offset that may be read; may lie inside a batch.
   int64_t log_start_offset() const { return log_start_offset_; }
+  /// Lowest offset that the disks must hold. Records below it are only in the bucket.
+  int64_t local_start_offset() const { return std::max(log_start_offset_, chunks_.local_start()); }
+  bool has_remote_records() const { return chunks_.local_start() > log_start_offset_; }
+  bool IsRemote(int64_t offset) const {
+    return offset < chunks_.local_start() && offset >= log_start_offset_;
+  }
   /// No transaction is open below it.
   int64_t last_stable_offset() const {
     return std::max(log_start_offset_, transactions_.StableOffset(high_watermark_));
@@ -116,6 +123,7 @@ class PartitionState {
   const OpenTransactions& transactions() const { return transactions_; }
   const CompactionState& compaction() const { return compaction_; }
   const queues::QueueStates& queues() const { return queues_; }
+  const bucket::BucketState& chunks() const { return chunks_; }
   /// The term that wrote `offset`; 0 when it was trimmed or is not there.
   raft::Term EpochOf(int64_t offset) const;
   const std::vector<EpochStart>& epochs() const { return epochs_; }
@@ -145,6 +153,7 @@ class PartitionState {
   void ApplyRecords(const raft::Entry& entry);
   void ApplyMarker(const raft::Entry& entry);
   void Trim(const TrimCommand& trim);
+  void ApplyBucket(raft::Term term, const bucket::BucketCommand& command);
   Status RestoreLog(uint8_t version, ByteReader& in);
 
   // 1. 0 <= log_start_offset_ <= high_watermark_; neither goes back.
@@ -166,6 +175,7 @@ class PartitionState {
   // 6. At most log_start_offset_. While they are equal, checkpoints leave it out.
   int64_t deleted_records_end_offset_ = 0;
   queues::QueueStates queues_;
+  bucket::BucketState chunks_;
 };
 
 }  // namespace jangada::server

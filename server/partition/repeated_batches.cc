@@ -95,7 +95,7 @@ void RepeatedBatches::Enqueue(RepeatedBatch batch) {
       IsBefore(producer->window.back().last_sequence, batch.producer.sequence)) {
     return Answer(batch, NotCompared("the partition's state has changed"));
   }
-  OriginalSearch search(batch.producer, *producer, context_.state.log_start_offset());
+  OriginalSearch search(batch.producer, *producer, context_.state.local_start_offset());
   queue_.push_back({.batch = std::move(batch), .search = std::move(search)});
   SubmitNext();
 }
@@ -136,12 +136,12 @@ void RepeatedBatches::Read(OriginalSearch::Read read, Callback<Result<LogExcerpt
     if (!context_.replica->IsReadyLeader()) {
       return done(Error{ErrorCode::kNotLeader, "this node no longer leads the partition"});
     }
-    const int64_t log_start_offset = context_.state.log_start_offset();
+    const int64_t log_start_offset = context_.state.local_start_offset();
     if (entries.ok()) return done(LogExcerpt{*std::move(entries), log_start_offset});
     if (entries.error().code != ErrorCode::kOffsetOutOfRange) return done(entries.error());
     done(LogExcerpt{{}, log_start_offset});
   };
-  const int64_t offset = std::max(read.offset, context_.state.log_start_offset());
+  const int64_t offset = std::max(read.offset, context_.state.local_start_offset());
   if (offset >= context_.state.high_watermark()) return on_read(std::vector<raft::Entry>());
   context_.replica->ReadOffset(offset, read.max_bytes, std::move(on_read));
 }

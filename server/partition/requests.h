@@ -71,6 +71,9 @@ struct FetchRequest {
   bool internal_is_empty = false;
   /// The topic that `offset` belongs to; zero: whichever has the name. The gRPC API checks it.
   Uuid topic_id = {};
+  /// Records that come from the bucket are awaited for some seconds beyond `max_wait_us`, and then
+  /// it is kUnavailable. False: at that time the answer is empty. The download goes on in both cases.
+  bool awaits_bucket = true;
 };
 
 struct FetchedBatch {
@@ -115,12 +118,17 @@ struct ListedOffset {
 inline constexpr int64_t kLatestOffset = -1;
 inline constexpr int64_t kEarliestOffset = -2;
 inline constexpr int64_t kMaxTimestampOffset = -3;
+inline constexpr int64_t kEarliestLocalOffset = -4;
+/// The last offset in a chunk, and the one after it; -1 where there is no chunk.
+inline constexpr int64_t kLatestUploadedOffset = -5;
+inline constexpr int64_t kEarliestPendingUploadOffset = -6;
 
 /// What a reader of committed records is told, who asked for `timestamp_ms`.
 inline ListedOffset AsCommitted(ListedOffset listed, int64_t timestamp_ms) {
   if (timestamp_ms == kLatestOffset) {
     listed.offset = listed.last_stable_offset;
-  } else if (timestamp_ms != kEarliestOffset && listed.offset >= listed.last_stable_offset) {
+  } else if ((timestamp_ms >= 0 || timestamp_ms == kMaxTimestampOffset) &&
+ listed.offset >= listed.last_stable_offset) {
     listed.offset = listed.timestamp_ms = -1;
   }
   return listed;

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "server/partition/retention.h"
 #include "storage/timestamps.h"
+#include "server/partition/bucket/chunk_retention.h"
 
 namespace jangada::server {
 namespace {
@@ -81,6 +82,7 @@ void Trimmer::ProposeTrim(int64_t offset, Callback<Result<int64_t>> done) {
     return propose(offset);
   }
   if (state_.records_end_offset() <= offset) return propose(state_.records_end_offset());
+  if (state_.IsRemote(offset - 1)) return propose(offset);  // a trim never waits for the bucket
   FindRecordsEnd(read_, state_.log_start_offset(), offset, core_.IfAlive(std::move(propose)));
 }
 
@@ -130,8 +132,26 @@ void Trimmer::ReadRetentionRows(int64_t high_watermark) {
       core_.group(), core_.executor(),
       core_.IfAlive([this, high_watermark](const Result<std::vector<storage::SparseRow>>& rows) {
         retention_under_way_ = false;
-        if (rows.ok() && replica_.IsReadyLeader()) OnRetentionRows(*rows, high_watermark);
+        if (!rows.ok() || !replica_.IsReadyLeader()) return;
+        state_.has_remote_records() ? JudgeChunks(*rows) : OnRetentionRows(*rows, high_watermark);
       }));
+}
+
+/// Records that only the bucket holds go by whole chunks. Then the local rows judge again.
+void Trimmer::JudgeChunks(const std::vector<storage::SparseRow>& rows) {
+  const TopicConfig& config = core_.config();
+  const RetentionPolicy policy{
+      .retention_ms = core_.context().MayDeleteByAge() ? config.retention_ms : -1,
+      .retention_bytes = config.retention_bytes};
+  retention_under_way_ = true;
+  FindFirstKeptChunk(core_, policy, state_.log_start_offset(),
+                     WithoutQueueCommands(rows, state_.queues().command_bytes()),
+                     core_.IfAlive([this, config](int64_t offset) {
+                       retention_under_way_ = false;
+                       if (!replica_.IsReadyLeader() || config != core_.config()) return;
+                       if (offset > state_.log_start_offset()) appended_since_check_ = true;
+                       EndRetention(offset, core_.executor().WallNowMs());
+                     }));
 }
 
 void Trimmer::OnRetentionRows(const std::vector<storage::SparseRow>& rows, int64_t high_watermark) {

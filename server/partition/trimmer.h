@@ -42,6 +42,7 @@ class Trimmer {
   void ArmRetention();
   void CheckRetention();
   void ReadRetentionRows(int64_t high_watermark);
+  void JudgeChunks(const std::vector<storage::SparseRow>& rows);
   void OnRetentionRows(const std::vector<storage::SparseRow>& rows, int64_t high_watermark);
   void JudgeRecords(AgeScan scan);
   void EndJudgement(int64_t offset, int64_t due_ms);

@@ -53,7 +53,7 @@ void Checkpointer::TakeIfDue() {
 void Checkpointer::OnStart(raft::Index covered) {
   covered_ = covered;
   trimmed_to_ = 0;
-  if (machine().log_start_offset() <= state().base.next_offset) return;
+  if (machine().local_start_offset() <= state().base.next_offset) return;
   const auto turn = static_cast<int64_t>(core_.group().value() % kTrimTurns);
   ArmTrim(core_.options().trim_interval_us * (kTrimTurns + turn) / kTrimTurns);
 }
@@ -92,7 +92,7 @@ void Checkpointer::Take(Callback<Status> done) {
   checkpointing_ = true;
   if (done) waiting_.push_back(std::move(done));
   // A long log has many rows: they are read only if a record that some of them hold may go.
-  const int64_t log_start = machine().log_start_offset();
+  const int64_t log_start = machine().local_start_offset();
   if (log_start <= state().base.next_offset || log_start >= state().next_offset) {
     return WriteTrimmedCheckpoint({});
   }
@@ -112,7 +112,7 @@ void Checkpointer::Take(Callback<Status> done) {
 void Checkpointer::WriteTrimmedCheckpoint(const std::vector<storage::SparseRow>& rows) {
   WriteCheckpoint(ChooseTrim(rows, {.first_index = state().base.meta.last.index + 1,
                                     .applied = state().applied,
-                                    .log_start_offset = machine().log_start_offset(),
+                                    .log_start_offset = machine().local_start_offset(),
                                     .next_offset = state().next_offset}));
 }
 

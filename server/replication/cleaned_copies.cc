@@ -64,13 +64,13 @@ CleanedCopies::Verdict CleanedCopies::Cover(const Bytes& checkpoint, raft::Index
   if (!durable && covers <= checkpointer_.covered()) return Verdict::kTake;
   if (!checkpointer_.MayWriteAhead()) return Verdict::kLater;
   const int64_t log_start_offset = opened->checkpoint.log_start_offset;
-  const bool start_moves = log_start_offset > applier_.machine().log_start_offset();
+  const int64_t old_start = applier_.machine().local_start_offset();
   if (const Status adopted = applier_.Adopt(opened->contents, log_start_offset); !adopted.ok()) {
     driver_.OnStoreError(Error{ErrorCode::kIoError, adopted.error().message});
     return Verdict::kStopped;
   }
   checkpointer_.WriteAhead(std::move(durable));
-  if (start_moves) checkpointer_.OnLogStartMoved();
+  if (applier_.machine().local_start_offset() > old_start) checkpointer_.OnLogStartMoved();
   driver_.ScheduleTurn();
   return Verdict::kTake;
 }

@@ -50,7 +50,7 @@ void Repairer::AskAgain() {
 void Repairer::OnLogStartMoved() {
   const auto first = table().FindFrom(core_.group(), 0);
   if (!first || !core_.running() || in_pass_ || pause_us_ == 0) return;
-  if (first->end_offset <= applier_.machine().log_start_offset()) BeginPass(/*with_lost=*/true);
+  if (first->end_offset <= applier_.machine().local_start_offset()) BeginPass(/*with_lost=*/true);
 }
 
 void Repairer::Cancel() {
@@ -278,7 +278,7 @@ void Repairer::OnNoCopy(const Search& search) {
                             core_->membership().Contains(core_.options().raft.self);
   const bool is_applied = index <= applier_.state().applied;
   const bool is_deleted =
-      is_applied && entry.ends_exactly && entry.end_offset <= applier_.machine().log_start_offset();
+      is_applied && entry.ends_exactly && entry.end_offset <= applier_.machine().local_start_offset();
   driver_.Touch();
   if (index > core_->commit() &&
       raft::CountVotes(core_->membership(), vouches) == raft::VoteOutcome::kLost) {

@@ -312,7 +312,7 @@ void Replica::ReadOffset(int64_t offset, size_t max_bytes,
   auto behind_trim = [this, alive = core_.session(), offset, max_bytes,
                       done = std::move(done)](Result<std::vector<raft::Entry>> read) mutable {
     if (!read.ok() && read.error().code == ErrorCode::kOffsetOutOfRange && !alive.expired() &&
-        offset >= machine_->log_start_offset() && offset < checkpointer_.first_offset()) {
+        offset >= machine_->local_start_offset() && offset < checkpointer_.first_offset()) {
       return ReadOffset(checkpointer_.first_offset(), max_bytes, std::move(done));
     }
     done(std::move(read));

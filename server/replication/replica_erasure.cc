@@ -11,7 +11,7 @@ namespace jangada::server {
 void Replica::DropDeleted(bool may_blank, Callback<Status> done) {
   if (!core_.running()) return done(Error{ErrorCode::kUnavailable, "the replica does not run"});
   const AppliedState& state = applier_.state();
-  const int64_t start = machine_->log_start_offset();
+  const int64_t start = machine_->local_start_offset();
   if (start <= state.base.next_offset) return done({});
   if (start >= state.next_offset) {
     return checkpointer_.TrimTo({state.applied + 1, state.next_offset}, std::move(done));

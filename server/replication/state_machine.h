@@ -33,6 +33,8 @@ class StateMachine {
   /// False once it met an entry that it cannot apply: a checkpoint would claim that it did.
   virtual bool AppliedEverything() const { return true; }
   virtual int64_t log_start_offset() const { return 0; }
+  /// Entries that end below it may leave the disk.
+  virtual int64_t local_start_offset() const { return log_start_offset(); }
   virtual CleanPoints clean_points() const { return {}; }
   /// Those of an encoded state. An error: RestoreState would refuse it.
   virtual Result<CleanPoints> CleanPointsIn(std::string_view state, int64_t next_offset) const {

@@ -1,8 +1,8 @@
 // ListOffsets, key 2, v1 to v11. -1: the high watermark; -2: the log start offset; -3 (from v7 on):
 // the record with the greatest timestamp; a time: the first record at or after it. For
 // read_committed (from v2 on) the log ends at the last stable offset. Every answer is confirmed
-// with a quorum. There is no tiered storage: -4, the first local offset, is the log start offset,
-// and -5 and -6 find nothing. The cluster's own topics are empty.
+// with a quorum. -4: the first offset on the disks; -5: the last one in the bucket's chunks; -6: the
+// one after it. The cluster's own topics are empty.
 #include <array>
 #include <utility>
 
@@ -12,9 +12,6 @@
 
 namespace jangada::server::kafka {
 namespace {
-
-constexpr int64_t kEarliestLocalOffset = -4;
-constexpr int64_t kEarliestPendingUploadOffset = -6;
 
 /// The first version in which a request may have `timestamp`.
 int16_t FirstVersionWith(int64_t timestamp) {
@@ -45,21 +42,19 @@ void ListOne(const Call<ListOffsetsRequest>& call, const TopicPartition& where,
              Callback<> done) {
   answer->error_code = Check(call, where, asked);
   if (answer->error_code != Code::kNone) return done();
-  const bool of_tiers = asked.timestamp < kEarliestLocalOffset;
-  const int64_t timestamp =
-      asked.timestamp <= kEarliestLocalOffset ? kEarliestOffset : asked.timestamp;
+  const int64_t timestamp = asked.timestamp;
   if (IsInternalPartition(*call.broker().metadata(), where)) {
-    if (!of_tiers && (timestamp == kEarliestOffset || timestamp == kLatestOffset)) {
+    if (timestamp == kEarliestOffset || timestamp == kLatestOffset ||
+ timestamp == kEarliestLocalOffset) {
       answer->offset = 0;
     }
     return done();
   }
   call.broker().ListOffset(
       where, timestamp,
-      [answer, timestamp, of_tiers, committed = call.request.isolation_level == kReadCommitted,
+      [answer, timestamp, committed = call.request.isolation_level == kReadCommitted,
        done = std::move(done)](Result<ListedOffset> listed) mutable {
         if (listed.ok() && committed) listed = AsCommitted(*listed, timestamp);
-        if (listed.ok() && of_tiers) listed = ListedOffset{};
         Take(listed, answer);
         done();
       });

@@ -147,7 +147,8 @@ std::vector<PartitionFetch> FetchWork::PlanRound() {
                       .at_least_one_batch = room > 0,
                       .read_committed = read_committed_,
                       .follower_may_serve = part.route.follower_may_serve,
-                      .nearer = first_round_ ? part.route.nearer : std::vector<NodeId>()},
+                      .nearer = first_round_ ? part.route.nearer : std::vector<NodeId>(),
+ .awaits_bucket = false},
                      [work = shared_from_this(), index](Result<FetchResult> result) {
                        work->OnRead(index, std::move(result));
                      }});
@@ -201,7 +202,8 @@ void FetchWork::Wait(int64_t left_us) {
             .max_wait_us = left_us,
             .abandoned = waiters_,
             .read_committed = read_committed_,
-            .follower_may_serve = part.route.follower_may_serve},
+            .follower_may_serve = part.route.follower_may_serve,
+ .awaits_bucket = false},
            [work = shared_from_this(), wait, index = asks.size()](Result<FetchResult> result) {
              work->OnWaited(wait, index, std::move(result));
            }});

@@ -16,6 +16,8 @@
 
 namespace jangada::server {
 
+class LocalBackup;
+
 class PeerDispatcher final : public PeerSink {
  public:
   PeerDispatcher(const Config& config, const SavedIdentity& identity, const MetadataCache& metadata,
@@ -33,6 +35,7 @@ class PeerDispatcher final : public PeerSink {
   /// REQUIRES: before the transport starts. All outlive the transport.
   void Attach(ReplicaManager& replicas, StatusPublisher& publisher, LocalBroker& broker,
               CopyChecker& copy_checker, Hooks hooks);
+  void SetBackup(LocalBackup* backup) { backup_ = backup; }
   /// Group 0 runs here (or, nullptr, no longer). On group 0's shard.
   void SetControllerServices(ControllerServices* controller_services);
 
@@ -68,6 +71,7 @@ class PeerDispatcher final : public PeerSink {
   PeerLevels& peer_levels_;
   ReplicaManager* replicas_ = nullptr;
   StatusPublisher* publisher_ = nullptr;
+  LocalBackup* backup_ = nullptr;
   LocalBroker* broker_ = nullptr;
   CopyChecker* copy_checker_ = nullptr;
   Hooks hooks_;

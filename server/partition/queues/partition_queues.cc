@@ -76,6 +76,7 @@ std::map<uint64_t, PartitionQueues::Wanted> PartitionQueues::WantedQueues() cons
 /// what both agree on, and changes the log only when the metadata is confirmed to be current.
 void PartitionQueues::Reconcile(bool is_current) {
   if (core_.options().queue_host == nullptr || !core_.replica().IsReadyLeader()) return;
+  if (core_.is_restoring()) return;
   if (core_.in_trash()) {
     for (const auto& [name, leader] : leaders_) leader->OnTrashed();
     return;

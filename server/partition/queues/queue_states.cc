@@ -195,6 +195,21 @@ size_t QueueStates::dead_runs() const {
 
 // ---- checkpoints ----
 
+QueueStates QueueStates::Restored(const std::function<uint64_t(uint64_t)>& id_of,
+                                  OffsetRange log) const {
+  QueueStates restored;
+  for (auto [id, queue] : by_id_) {
+    const OffsetRange lost{log.end, queue.next};
+    queue.unfinished.Erase(lost);
+    queue.dead.Erase(lost);
+    queue.next = std::min(queue.next, log.end);
+    queue.dispatch.reset();  // it names a group of the former cluster; the letters are sent again
+    restored.by_id_.emplace(id_of(id), std::move(queue));
+  }
+  restored.Trim(log.first, log.first);
+  return restored;
+}
+
 std::string QueueStates::Encode() const {
   fields::Writer out;
   std::vector<uint64_t> ids;

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <variant>
 #include <vector>
+#include <functional>
 
 #include "server/partition/queues/commands.h"
 #include "server/partition/queues/range_map.h"
@@ -64,6 +65,9 @@ class QueueStates {
   void Apply(const SettleQueue& command, OffsetRange log);
   /// `records_end`: from there to the log start offset the log had no records to lose.
   void Trim(int64_t log_start_offset, int64_t records_end);
+
+  /// For a log that was restored with these offsets, in a cluster that gives the queues other ids.
+  QueueStates Restored(const std::function<uint64_t(uint64_t)>& id_of, OffsetRange log) const;
 
   const std::map<uint64_t, QueueState>& all() const { return by_id_; }
   CommandBytes& command_bytes() { return command_bytes_; }

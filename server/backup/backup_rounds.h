@@ -1,0 +1,64 @@
+// BackupRounds: a node's rounds. Each asks the bucket whether this cluster still owns the backup, lets
+// the partitions that are led here upload and trim, and writes one tail. So a round costs two
+// requests, however many partitions are quiet.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/backup/context.h"
+#include "server/backup/tail_collector.h"
+
+namespace jangada::server::backup {
+
+class BackupRounds {
+ public:
+  explicit BackupRounds(const Context& context);
+
+  /// Does nothing while a round is under way.
+  void StartRound();
+
+  /// Of the last tail that was written: up to this date all those partitions are complete that ever
+  /// were, and so many these are.
+  int64_t complete_ms() const { return written_.complete_ms; }
+  int32_t complete_partitions() const { return written_.complete_partitions; }
+  bool is_deposed() const { return is_deposed_; }
+  /// Why the last round wrote no tail; empty: it did.
+  const std::string& problem() const { return problem_; }
+
+ private:
+  struct Summary {
+    int64_t complete_ms = 0;
+    int32_t complete_partitions = 0;
+  };
+  /// It is collected, and must be written before any other.
+  struct Tail {
+    uint32_t generation = 0;
+    storage::PutObject object;
+    Summary summary;
+    bool has_more = false;
+  };
+
+  void OnGeneration(const BackupState& backup, const Result<uint32_t>& last);
+  void Collect(const BackupState& backup);
+  void OnCollected(const TailOrder& order, std::vector<ShardTail> parts);
+  void Write();
+  void EndRound(const Status& status);
+
+  const Context& context_;
+  std::vector<std::unique_ptr<TailCollector>> collectors_;  // each belongs to its shard
+
+  bool is_running_ = false;
+  bool is_deposed_ = false;
+  std::optional<Tail> unwritten_;
+  uint32_t last_generation_ = 0;
+  int64_t last_date_ms_ = 0;
+  int64_t previous_ms_ = 0;  // of the last tail
+  Summary written_;
+  std::string problem_;
+};
+
+}  // namespace jangada::server::backup

@@ -1,0 +1,85 @@
+// BucketWalk: one walk over a backup's objects. It compares them with what the newest restore point
+// names, and so finds those that are missing. A verification may also read them. A sweep deletes those
+// that no moment from an earlier point on needs.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "jangada/v1/backup.pb.h"
+#include "server/backup/named_chunks.h"
+#include "server/backup/point_loader.h"
+
+namespace jangada::server::backup {
+
+class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
+ public:
+  struct Order {
+    PointPtr newest;
+    /// Null: nothing is deleted. REQUIRES: both points are of the generation that this cluster owns,
+    /// and the metadata was confirmed to be current after they were read.
+    PointPtr oldest_kept = {};
+    bool reads_records = false;
+  };
+
+  /// It keeps `progress` up to date, but for its dates and its error.
+  static void Run(const Context& context, Order order, std::shared_ptr<v1::Verification> progress,
+                  Callback<Status> done);
+
+  BucketWalk(const Context& context, Order order, std::shared_ptr<v1::Verification> progress,
+             Callback<Status> done);
+
+ private:
+  using PartitionName = std::pair<Uuid, int32_t>;  // a topic's id, and a number
+  struct Known {
+    const TopicInfo* topic = nullptr;
+    const PartitionPoint* newest = nullptr;
+    const PartitionPoint* oldest_kept = nullptr;
+    bool is_checked = false;
+  };
+  using Then = Callback<>;
+
+  const Uuid& backup() const { return order_.newest->query.backup; }
+  /// `then`, unless the step has failed.
+  Callback<Status> OrFail(Then then);
+  void AddFault(const std::string& key, const std::string& what, const bucket::Extent* chunk);
+
+  void ListChunks(std::string after);
+  void NextChunk();
+  void EnterPartition(const PartitionName& name, Then then);
+  void LeavePartition();
+  void Judge(const bucket::ParsedChunkKey& name, const storage::ObjectListing::Object& object);
+  bool IsOfPurgedTopic(const bucket::ParsedChunkKey& name) const;
+  void ReadAndDelete(Then then);
+  void ReadChunk(const std::string& key, const bucket::Extent& chunk, Callback<Status> done);
+  void CheckUnlisted(std::map<PartitionName, Known>::iterator next);
+  void ReadTails();
+  void DeleteOld();
+  void DeleteAll(const std::string& folder, const std::string& after, Callback<Status> done);
+
+  const Context& context_;
+  const Order order_;
+  const std::shared_ptr<v1::Verification> progress_;
+  Callback<Status> done_;
+  std::map<PartitionName, Known> known_;
+  std::set<Uuid> topics_;  // of the two points, and of the cluster
+
+  // Of the page of the listing.
+  storage::ObjectListing page_;
+  size_t next_ = 0;
+  std::vector<std::pair<std::string, bucket::Extent>> to_read_;
+  std::vector<std::string> to_delete_;
+
+  // Of the partition.
+  std::optional<PartitionName> partition_;
+  NamedChunks newest_;  // without those that were listed
+  NamedChunks oldest_kept_;
+};
+
+}  // namespace jangada::server::backup

@@ -1,0 +1,47 @@
+#include "server/backup/first_look.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/troubles.h"
+#include "server/backup/catalog.h"
+#include "server/controller/backup_changes.h"
+
+namespace jangada::server::backup {
+namespace {
+
+constexpr troubles::Trouble kAwaited{
+    .kind = "restore_awaited",
+    .severity = troubles::Severity::kNotice,
+    .what = "no topics, and another cluster's backup in its bucket",
+    .impact = "clients cannot have topics created automatically",
+    .next = "run `jangada cluster restore`, or create a topic"};
+
+}  // namespace
+
+FirstLook::FirstLook(const Context& context) : context_(context) {
+  context_.broker.SetAwaitsRestore(true);
+}
+
+void FirstLook::Work() {
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
+  const bool is_empty = metadata->backup == nullptr && !HasRecordTopics(*metadata);
+  // A bucket that cannot be asked must not keep a new cluster from serving.
+  context_.broker.SetAwaitsRestore(is_empty && has_found_.value_or(!has_looked_));
+  if (is_empty && has_found_.value_or(false)) troubles::Note(kAwaited);
+  if (metadata->backup != nullptr) return problem_.clear();
+  if (has_found_ || std::exchange(is_looking_, true)) return;
+  ListBackups(context_, [this](const Result<std::vector<Uuid>>& backups) {
+    is_looking_ = false;
+    has_looked_ = true;
+    problem_ = backups.ok() ? "" : backups.error().message;
+    if (backups.ok()) {
+      has_found_ = !backups->empty();
+      return Work();
+    }
+    context_.broker.SetAwaitsRestore(false);
+    bucket::NoteTrouble(backups.error());
+  });
+}
+
+}  // namespace jangada::server::backup

@@ -1,0 +1,273 @@
+#include "server/backup/local_backup.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/gather.h"
+#include "server/backup/cluster_report.h"
+#include "server/backup/node_report.h"
+#include "server/backup/restore_orders.h"
+#include "server/backup/verifier.h"
+
+namespace jangada::server {
+namespace {
+
+constexpr const char* kReportMethod = "backup.report";
+constexpr int64_t kReportTimeoutUs = 1'200'000;
+/// During a restore.
+constexpr int64_t kShortTickUs = 200'000;
+
+v1::NodeBackup BareReport(NodeId node, const std::string& problem) {
+  v1::NodeBackup report;
+  report.set_node(node.value());
+  report.set_problem(problem);
+  return report;
+}
+
+v1::NodeBackup ReportIn(NodeId node, const Result<Bytes>& answer) {
+  if (!answer.ok()) return BareReport(node, "it does not answer: " + answer.error().message);
+  v1::NodeBackup report;
+  if (report.ParseFromArray(answer->data(), static_cast<int>(answer->size()))) return report;
+  return BareReport(node, "its answer cannot be read");
+}
+
+Error ShuttingDown() { return {ErrorCode::kShuttingDown, "this node is stopping; ask another one"}; }
+
+}  // namespace
+
+struct LocalBackup::Parts {
+  Parts(const backup::Context& its_context, backup::BackupSteward::AskNodes ask_nodes)
+      : context(its_context), steward(context, std::move(ask_nodes)) {}
+
+  backup::ReportSources sources() const { return {context, first_look, rounds, steward, restore}; }
+
+  const backup::Context context;
+  backup::FirstLook first_look{context};
+  backup::BackupRounds rounds{context};
+  backup::BackupSteward steward;
+  backup::RestoreDriver restore{context};
+  backup::Verifier verifier{context};
+  int64_t started_ms = 0;
+};
+
+LocalBackup::LocalBackup(Surroundings surroundings)
+    : around_(std::move(surroundings)), home_(around_.replicas.controller_host().shard()) {
+  report_.set_node(around_.broker.self().value());
+  if (around_.bucket == nullptr) return;
+  report_.set_url(around_.bucket->config().url);
+  parts_ = std::make_unique<Parts>(
+      backup::Context{*around_.bucket, home_, around_.replicas, around_.broker, around_.transport,
+                      around_.metadata, around_.date, around_.workers, around_.is_current,
+                      around_.leads_controller},
+      std::bind_front(&LocalBackup::AskNodes, this));
+}
+
+LocalBackup::~LocalBackup() = default;
+
+// ---- time ----
+
+void LocalBackup::Start() {
+  if (parts_ == nullptr || is_stopped_) return;
+  is_started_ = true;
+  parts_->started_ms = parts_->context.NowMs();
+  ArmTimer(0);
+}
+
+void LocalBackup::Stop() {
+  is_stopped_ = true;
+  home_.Cancel(timer_);
+  if (around_.bucket != nullptr) around_.bucket->uploads().Stop();
+  for (auto& [id, answer] : std::exchange(operators_, {})) answer();
+}
+
+void LocalBackup::OnMetadata(const ClusterMetadata& before, const ClusterMetadata& now) {
+  if (!is_started_ || is_stopped_) return;
+  const bool has_first_topic = now.backup == nullptr && before.next_group != now.next_group;
+  if (before.backup == now.backup && !has_first_topic) return;
+  if (before.backup == nullptr || (before.backup->IsRestoring() && !now.backup->IsRestoring())) {
+    parts_->started_ms = parts_->context.NowMs();
+  }
+  round_at_us_ = 0;
+  ArmTimer(0);
+}
+
+void LocalBackup::ArmTimer(int64_t delay_us) {
+  home_.Cancel(timer_);
+  timer_ = home_.After(delay_us, [this] { Tick(); });
+}
+
+void LocalBackup::Tick() {
+  const int64_t now_us = home_.NowUs();
+  const bool is_round = now_us >= round_at_us_;
+  if (is_round) round_at_us_ = now_us + (around_.bucket->config().interval_ms * 1000);
+  const std::shared_ptr<const BackupState> backup = around_.bucket->backup();
+  const bool is_restoring = backup != nullptr && backup->IsRestoring();
+  ArmTimer(is_restoring ? std::min(kShortTickUs, round_at_us_ - now_us) : round_at_us_ - now_us);
+  parts_->restore.Work();
+  parts_->steward.Work();
+  if (!is_round) return;
+  parts_->first_look.Work();
+  parts_->rounds.StartRound();
+  MakeReport([this](const v1::NodeBackup& report) {
+    backup::NoteTroubles(parts_->sources(), report, parts_->started_ms);
+  });
+}
+
+// ---- reports ----
+
+void LocalBackup::MakeReport(Callback<v1::NodeBackup> done) {
+  if (parts_ == nullptr) {
+    return done(BareReport(around_.broker.self(), "it has no object_storage.url"));
+  }
+  const std::shared_ptr<const BackupState> backup = around_.bucket->backup();
+  auto on_shards = [this, done = std::move(done)](const std::vector<v1::NodeBackup>& all) mutable {
+    v1::NodeBackup report = backup::ReportOfNode(parts_->sources(), all);
+    {
+      const std::lock_guard lock(report_mutex_);
+      report_ = report;
+    }
+    done(std::move(report));
+  };
+  around_.replicas.AskAllShards<v1::NodeBackup>(
+      [is_restoring = backup != nullptr && backup->IsRestoring()](ShardReplicas& host) {
+        return backup::ReportOfShard(host, is_restoring);
+      },
+      parts_->context.AtHome<std::vector<v1::NodeBackup>>(std::move(on_shards)));
+}
+
+v1::NodeBackup LocalBackup::Report() const {
+  const std::lock_guard lock(report_mutex_);
+  return report_;
+}
+
+bool LocalBackup::IsCall(const PeerCall& call) { return call.method == kReportMethod; }
+
+void LocalBackup::AnswerPeer(Callback<Result<Bytes>> reply) {
+  home_.Post([this, reply = std::move(reply)]() mutable {
+    MakeReport([reply = std::move(reply)](const v1::NodeBackup& report) mutable {
+      reply(Bytes(report.SerializeAsString()));
+    });
+  });
+}
+
+void LocalBackup::AskNodes(Callback<std::vector<v1::NodeBackup>> done) {
+  const ClusterMetadataPtr metadata = around_.metadata.Get();
+  std::vector<NodeId> nodes{around_.broker.self()};
+  for (const auto& [id, node] : metadata->nodes) {
+    const bool can_answer = metadata->feature_level >= kBucketFeatureLevel && !node.disk_id.IsZero();
+    if (id != around_.broker.self() && can_answer) nodes.push_back(id);
+  }
+  std::ranges::sort(nodes);
+  std::vector<Callback<v1::NodeBackup>> replies =
+      Gather<v1::NodeBackup>(nodes.size(), std::move(done));
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (nodes[i] == around_.broker.self()) {
+      MakeReport(std::move(replies[i]));
+      continue;
+    }
+    auto on_answer = [&home = home_, node = nodes[i],
+                      reply = std::move(replies[i])](const Result<Bytes>& answer) mutable {
+      home.Post([report = ReportIn(node, answer), reply = std::move(reply)]() mutable {
+        reply(std::move(report));
+      });
+    };
+    around_.transport.Call(nodes[i], {kReportMethod, {}}, kReportTimeoutUs, std::move(on_answer));
+  }
+}
+
+// ---- operators ----
+
+void LocalBackup::Describe(Callback<Result<v1::DescribeBackupResponse>> done) {
+  home_.Post([this, done = std::move(done)]() mutable {
+    if (is_stopped_) return done(ShuttingDown());
+    auto describe = [this, done = std::move(done)](std::vector<v1::NodeBackup> nodes) mutable {
+      done(backup::DescribeCluster(*around_.metadata.Get(), std::move(nodes),
+                                   parts_ != nullptr && parts_->rounds.is_deposed(),
+                                   around_.date.NowMs(home_)));
+    };
+    if (parts_ == nullptr && around_.metadata.Get()->backup == nullptr) return describe({});
+    AskNodes(std::move(describe));
+  });
+}
+
+template <class T>
+void LocalBackup::Serve(Callback<Result<T>> done, Callback<Callback<Result<T>>> serve) {
+  home_.Post([this, done = std::move(done), serve = std::move(serve)]() mutable {
+    if (is_stopped_) return done(ShuttingDown());
+    if (parts_ == nullptr) {
+      return done(Error{ErrorCode::kFailedPrecondition,
+                        "this node has no bucket; set object_storage.url on all nodes"});
+    }
+    if (!is_started_) return done(Error{ErrorCode::kUnavailable, "this node is still starting"});
+    const auto answer = std::make_shared<Callback<Result<T>>>(std::move(done));
+    const uint64_t id = ++last_operator_;
+    operators_.emplace(id, [answer] { (*answer)(ShuttingDown()); });
+    serve([this, id, answer](Result<T> outcome) {
+      if (operators_.erase(id) == 0) return;
+      // The client would take the bucket's refusal for one of this node.
+      if (!outcome.ok() && outcome.error().code == ErrorCode::kPermissionDenied) {
+        outcome = Error{ErrorCode::kFailedPrecondition, outcome.error().message};
+      }
+      (*answer)(std::move(outcome));
+    });
+  });
+}
+
+void LocalBackup::PlanRestore(v1::PlanRestoreRequest request,
+                              Callback<Result<v1::RestorePlan>> done) {
+  Serve<v1::RestorePlan>(std::move(done), [this, request = std::move(request)](auto answer) {
+    backup::PlanRestore(parts_->context, request, std::move(answer));
+  });
+}
+
+void LocalBackup::ApplyRestore(v1::ApplyRestoreRequest request, std::string token_key,
+                               Callback<Result<v1::ApplyRestoreResponse>> done) {
+  Serve<v1::ApplyRestoreResponse>(
+      std::move(done),
+      [this, request = std::move(request), token_key = std::move(token_key)](auto answer) {
+        backup::ApplyRestore(parts_->context, request, token_key,
+                             [answer = std::move(answer)](const Status& applied) mutable {
+                               if (!applied.ok()) return answer(applied.error());
+                               answer(v1::ApplyRestoreResponse());
+                             });
+      });
+}
+
+void LocalBackup::TakeOver(v1::TakeOverBackupRequest request,
+                           Callback<Result<v1::TakeOverBackupResponse>> done) {
+  Serve<v1::TakeOverBackupResponse>(
+      std::move(done), [this, request = std::move(request)](auto answer) {
+        backup::TakeOver(parts_->context, request,
+                         [answer = std::move(answer)](const Result<uint32_t>& generation) mutable {
+                           if (!generation.ok()) return answer(generation.error());
+                           v1::TakeOverBackupResponse response;
+                           response.set_generation(*generation);
+                           answer(std::move(response));
+                         });
+      });
+}
+
+void LocalBackup::Erase(Callback<Result<v1::EraseBackupResponse>> done) {
+  Serve<v1::EraseBackupResponse>(std::move(done), [this](auto answer) {
+    const std::shared_ptr<const BackupState> backup = around_.bucket->backup();
+    if (backup != nullptr && (backup->is_read_only || parts_->rounds.is_deposed())) {
+      return answer(Error{ErrorCode::kFailedPrecondition,
+                          "this cluster does not own its backup; erase at the cluster that does"});
+    }
+    v1::EraseBackupResponse response;
+    response.set_erase_ms(parts_->context.NowMs());
+    parts_->context.Submit(
+        {.kind = BackupChange::Kind::kErase, .state = {.erase_ms = response.erase_ms()}},
+        [response, answer = std::move(answer)](const Status& ordered) mutable {
+          ordered.ok() ? answer(response) : answer(ordered.error());
+        });
+  });
+}
+
+void LocalBackup::Verify(v1::VerifyBackupRequest request, Callback<Result<v1::Verification>> done) {
+  Serve<v1::Verification>(std::move(done), [this, request = std::move(request)](auto answer) {
+    answer(parts_->verifier.Verify(request));
+  });
+}
+
+}  // namespace jangada::server

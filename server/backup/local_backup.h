@@ -1,0 +1,86 @@
+// LocalBackup: the backup on one node. It keeps the time for its parts, reports on them, and serves
+// operators. A node without a bucket has one too, which only says so.
+//
+// Threads: the BackupAdmin calls and AnswerPeer from any; the rest on the controller's executor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+#include "server/backup/backup_admin.h"
+#include "server/broker/local_broker.h"
+
+namespace jangada::server {
+
+namespace bucket {
+class Bucket;
+}
+
+class LocalBackup final : public BackupAdmin {
+ public:
+  struct Surroundings {      // all outlive the backup
+    bucket::Bucket* bucket;  // null: the node has none
+    ReplicaManager& replicas;
+    LocalBroker& broker;
+    Transport& transport;
+    const MetadataCache& metadata;
+    const ClusterClock& date;
+    Workers* workers;
+    std::function<bool()> is_current;  // see backup::Context
+    std::function<bool()> leads_controller;
+  };
+
+  explicit LocalBackup(Surroundings surroundings);
+  ~LocalBackup() override;
+
+  /// Once the metadata is current.
+  void Start();
+  /// Begins nothing more, and answers the operators who wait.
+  void Stop();
+  void OnMetadata(const ClusterMetadata& before, const ClusterMetadata& now);
+
+  static bool IsCall(const PeerCall& call);
+  void AnswerPeer(Callback<Result<Bytes>> reply);
+
+  // BackupAdmin
+  void Describe(Callback<Result<v1::DescribeBackupResponse>> done) override;
+  void PlanRestore(v1::PlanRestoreRequest request, Callback<Result<v1::RestorePlan>> done) override;
+  void ApplyRestore(v1::ApplyRestoreRequest request, std::string token_key,
+                    Callback<Result<v1::ApplyRestoreResponse>> done) override;
+  void TakeOver(v1::TakeOverBackupRequest request,
+                Callback<Result<v1::TakeOverBackupResponse>> done) override;
+  void Erase(Callback<Result<v1::EraseBackupResponse>> done) override;
+  void Verify(v1::VerifyBackupRequest request, Callback<Result<v1::Verification>> done) override;
+  v1::NodeBackup Report() const override;
+
+ private:
+  struct Parts;
+
+  /// Runs `serve(done)` on the executor, if the node has a bucket. Stop answers it if it has not.
+  template <class T>
+  void Serve(Callback<Result<T>> done, Callback<Callback<Result<T>>> serve);
+  void Tick();
+  void ArmTimer(int64_t delay_us);
+  void MakeReport(Callback<v1::NodeBackup> done);
+  void AskNodes(Callback<std::vector<v1::NodeBackup>> done);
+
+  const Surroundings around_;
+  Executor& home_;
+  std::unique_ptr<Parts> parts_;  // null without a bucket
+
+  bool is_started_ = false;
+  bool is_stopped_ = false;
+  Executor::TimerId timer_ = 0;
+  int64_t round_at_us_ = 0;
+  std::map<uint64_t, Callback<>> operators_;  // each answers one that waits with kShuttingDown
+  uint64_t last_operator_ = 0;
+
+  mutable std::mutex report_mutex_;
+  v1::NodeBackup report_;  // guarded by report_mutex_
+};
+
+}  // namespace jangada::server

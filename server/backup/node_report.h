@@ -1,0 +1,29 @@
+// A node's report on its part of the backup, and the troubles that follow from it.
+#pragma once
+
+#include <cstdint>
+
+#include "jangada/v1/backup.pb.h"
+#include "server/backup/backup_rounds.h"
+#include "server/backup/backup_steward.h"
+#include "server/backup/first_look.h"
+#include "server/backup/restore_driver.h"
+
+namespace jangada::server::backup {
+
+/// What the partitions say that are led on one shard. On that shard.
+v1::NodeBackup ReportOfShard(ShardReplicas& host, bool is_restoring);
+
+struct ReportSources {
+  const Context& context;
+  const FirstLook& first_look;
+  const BackupRounds& rounds;
+  const BackupSteward& steward;
+  const RestoreDriver& restore;
+};
+v1::NodeBackup ReportOfNode(const ReportSources& sources, const std::vector<v1::NodeBackup>& shards);
+
+/// `started_ms`: when this node began to work on the backup.
+void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t started_ms);
+
+}  // namespace jangada::server::backup

@@ -1,0 +1,204 @@
+#include "server/backup/point_builder.h"
+
+#include <algorithm>
+#include <limits>
+#include <ranges>
+#include <utility>
+
+namespace jangada::server::backup {
+namespace {
+
+constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
+
+}  // namespace
+
+int64_t PointBuilder::Notes::start() const {
+  return std::max(log_start_offset, chunks ? chunks->index().end_offset : 0);
+}
+
+/// Whatever chunk or trim explains a hole was noted no later than the piece behind it.
+void PointBuilder::Notes::AddPiece(const TailDirectory::Piece& piece, int64_t date_ms) {
+  if (piece.end_offset() <= start() || (pieces_from >= 0 && pieces_from <= start())) return;
+  if (pieces_from < 0 || piece.end_offset() < pieces_from) {
+    has_hole = pieces_from >= 0;
+    pieces_end = piece.end_offset();
+    piece_bytes = 0;
+    last_piece_ms = date_ms;
+  }
+  pieces_from = piece.base_offset();
+  piece_bytes += piece.bytes();
+  first_piece_ms = date_ms;
+}
+
+PointBuilder::PointBuilder(RestorePoint* point) : point_(*point) {
+  for (const auto& topic : point_.image.StoredTopics()) {
+    for (const PartitionInfo& partition : topic->partitions) {
+      groups_[partition.group].is_partition = topic->kind == TopicKind::kRecords;
+    }
+  }
+  open_ = static_cast<size_t>(std::ranges::count_if(
+      groups_, [this](const auto& entry) { return IsOpen(entry.second); }));
+  point_.floor_ms = point_.erased_ms = kNever;
+}
+
+bool PointBuilder::IsOpen(const Group& group) const {
+  return wants_all_ ? !group.is_chosen || !group.has_position
+                    : !group.is_chosen && group.is_partition;
+}
+
+bool PointBuilder::Needs(int64_t date_ms) const {
+  if (open_ > 0 || point_.newest_ms == 0) return true;
+  if (!wants_all_) return false;
+  // Where the tail with an index is lost, an older index is better than none.
+  return date_ms >= point_.floor_ms || std::ranges::any_of(groups_, [](const auto& entry) {
+           const auto notes = entry.second.notes.find(entry.second.term);
+           return notes != entry.second.notes.end() && !notes->second.chunks;
+         });
+}
+
+void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& directory) {
+  const int64_t date_ms = oldest_ms_ = tail.name.date_ms;
+  point_.newest_ms = std::max(point_.newest_ms, date_ms);
+  expected_.erase({tail.name.node, date_ms});
+  if (directory.previous_ms() > 0) expected_.emplace(tail.name.node, directory.previous_ms());
+  for (const Claim& claim : ReadClaims(directory, date_ms)) AddClaim(claim, date_ms, directory);
+  for (auto later = groups_.lower_bound(GroupId(directory.next_group())); later != groups_.end();
+       ++later) {
+    Group& group = later->second;
+    if (IsOpen(group)) --open_;
+    if (!group.has_position) group.is_older_than_tails = false;
+    group.is_chosen = group.has_position = true;
+  }
+  if (!wants_all_) return;
+  for (const auto& note : directory.partitions()) AddNote(note, date_ms);
+  for (const auto& note : directory.offsets()) AddOffsets(note, date_ms);
+  if (tail.bytes > tail.name.head_bytes) point_.tails.push_back(tail);
+}
+
+void PointBuilder::AddDamaged(const bucket::DatedKey& name, const std::string& key) {
+  point_.faults.push_back({key, "is damaged"});
+  expected_.erase({name.node, name.date_ms});
+  oldest_ms_ = name.date_ms;
+}
+
+void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirectory& directory) {
+  point_.max_term = std::max(point_.max_term, claim.term);
+  const auto found = groups_.find(claim.group);
+  if (found == groups_.end()) return;
+  Group& group = found->second;
+  const bool was_open = IsOpen(group);
+  bool is_used = group.term == 0;
+  if (group.term == 0) group.term = claim.term;
+  if (!group.is_chosen || is_used) {
+    Notes& notes = group.notes[claim.term];
+    if (claim.complete_ms > 0) {
+      // A leader that was complete and is no more has dropped its index.
+      group.complete_ms = notes.was_incomplete ? 0 : claim.complete_ms;
+      group.term = claim.term;
+      group.is_chosen = is_used = true;
+    }
+    notes.was_incomplete = claim.complete_ms == 0;
+    if (!group.is_partition) group.notes.clear();
+  }
+  if (is_used) point_.erased_ms = std::min(point_.erased_ms, directory.erased_ms());
+  if (date_ms <= positions_ms_ && !group.has_position) {
+    group.is_older_than_tails = false;
+    group.has_position = is_used = true;
+  }
+  if (is_used) point_.floor_ms = std::min(point_.floor_ms, directory.needs_from_ms());
+  if (was_open && !IsOpen(group)) --open_;
+}
+
+void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms) {
+  const auto found = groups_.find(GroupId(note.group()));
+  if (found == groups_.end()) return;
+  Group& group = found->second;
+  if (!note.queues().empty() && date_ms > positions_ms_) group.later_queues = note.queues();
+  if (!note.queues().empty() && date_ms <= positions_ms_ && !group.queues) {
+    group.queues = note.queues();
+  }
+  if (group.is_chosen && note.term() != group.term) return;
+  Notes& notes = group.notes[note.term()];
+  if (notes.log_start_offset < 0) {
+    notes.log_start_offset = note.log_start_offset();
+    notes.empty_at = note.empty_at();
+  }
+  if (!notes.chunks && !note.chunks().empty()) {
+    notes.chunks = bucket::BucketState::Decode(note.chunks());
+  }
+  if (note.has_piece()) notes.AddPiece(note.piece(), date_ms);
+}
+
+void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, int64_t date_ms) {
+  const auto found = groups_.find(GroupId(note.group()));
+  if (found == groups_.end() || found->second.has_all_offsets) return;
+  const bool is_later = date_ms > positions_ms_;
+  if (is_later && !note.all()) return;
+  ConsumerGroups& groups = (is_later ? later_offsets_ : point_.offsets)[found->first];
+  if (is_later) groups.clear();
+  for (const TailDirectory::ConsumerGroup& group : note.groups()) groups.emplace(group.name(), group);
+  found->second.has_all_offsets = !is_later && note.all();
+}
+
+PartitionPoint PointBuilder::PointOf(const Group& group) const {
+  using Lack = PartitionPoint::Lack;
+  const auto found = group.notes.find(group.term);
+  if (found == group.notes.end()) return {};
+  const Notes& notes = found->second;
+  PartitionPoint point{.term = group.term,
+                       .complete_ms = group.complete_ms,
+                       .lack = group.complete_ms > 0 ? Lack::kNothing : Lack::kUploading,
+                       .chunks = notes.chunks,
+                       .log_start_offset = std::max<int64_t>(notes.log_start_offset, 0)};
+  PartitionBackup backup{.chunks = notes.chunks.value_or(bucket::BucketState()),
+                         .log_start_offset = std::max(point.log_start_offset, notes.empty_at)};
+  backup.chunks.Trim(backup.log_start_offset, kNever);
+  backup.end_offset = backup.chunks.index().end_offset;
+  // The backup began after the positions were to be taken: its first ones must do.
+  backup.queues = group.queues.value_or(group.is_older_than_tails ? group.later_queues : "");
+  const bool has_pieces = notes.pieces_from >= 0 && notes.pieces_end > backup.end_offset;
+  const bool pieces_follow = has_pieces && notes.pieces_from <= backup.end_offset;
+  if (pieces_follow) {
+    backup.end_offset = notes.pieces_end;
+    point.first_piece_ms = notes.first_piece_ms;
+    point.last_piece_ms = notes.last_piece_ms;
+    point.piece_bytes = notes.piece_bytes;
+  }
+  if (!notes.chunks || notes.has_hole || (has_pieces && !pieces_follow)) {
+    point.lack = Lack::kLostTail;
+    point.complete_ms = 0;
+  }
+  if (notes.empty_at > 0) point.lack = Lack::kNotUploaded;
+  point.backup = std::make_shared<const PartitionBackup>(std::move(backup));
+  return point;
+}
+
+void PointBuilder::FindMissingTails() {
+  const std::string folder = bucket::TailsFolder(point_.query.backup, point_.query.generation);
+  for (const auto& [node, date_ms] : expected_) {
+    if (date_ms < std::max(oldest_ms_, point_.floor_ms)) continue;
+    point_.faults.push_back(
+        {bucket::KeyBefore(folder, date_ms) + "-" + std::to_string(node.value()) + "-*",
+         "is missing"});
+  }
+}
+
+void PointBuilder::Finish() {
+  int64_t complete_ms = kNever;
+  for (const auto& [id, group] : groups_) {
+    if (group.is_partition && group.complete_ms > 0) {
+      complete_ms = std::min(complete_ms, group.complete_ms);
+    }
+    if (!wants_all_) continue;
+    if (group.is_partition) point_.partitions[id] = PointOf(group);
+    if (!group.is_partition && group.is_older_than_tails) point_.offsets[id] = later_offsets_[id];
+  }
+  point_.complete_ms = complete_ms == kNever ? 0 : complete_ms;
+  point_.positions_ms = positions_ms_;
+  point_.floor_ms = std::min(point_.floor_ms, point_.newest_ms);
+  point_.reaches_floor = point_.newest_ms > 0 && oldest_ms_ <= point_.floor_ms;
+  if (wants_all_) FindMissingTails();
+  std::ranges::reverse(point_.tails);
+}
+
+}  // namespace jangada::server::backup

@@ -1,0 +1,79 @@
+// PointBuilder: makes a RestorePoint of tails, which it takes from the newest backwards until it has
+// all that it needs. Pure.
+//
+// A partition is restored from the notes of one leader: the last that was complete. Notes of one
+// term agree with each other; those of different terms need not, after a recovery.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "server/backup/restore_point.h"
+
+namespace jangada::server::backup {
+
+class PointBuilder {
+ public:
+  /// `point` has its query and its image. Without the query's `positions_ms` the builder stops as
+  /// soon as it knows `complete_ms`.
+  explicit PointBuilder(RestorePoint* point);
+
+  /// Whether a tail of that date, the next older one, is still needed.
+  bool Needs(int64_t date_ms) const;
+  void Add(const RestorePoint::Tail& tail, const TailDirectory& directory);
+  void AddDamaged(const bucket::DatedKey& name, const std::string& key);
+  void Finish();
+
+ private:
+  /// What one leader has noted.
+  struct Notes {
+    int64_t log_start_offset = -1;  // -1: nothing
+    int64_t empty_at = 0;
+    std::optional<bucket::BucketState> chunks = {};
+    bool was_incomplete = false;
+    // The newest pieces, as far back as they are without a hole.
+    int64_t pieces_from = -1;  // -1: none
+    int64_t pieces_end = 0;
+    int64_t piece_bytes = 0;
+    int64_t first_piece_ms = 0;
+    int64_t last_piece_ms = 0;
+    bool has_hole = false;
+
+    int64_t start() const;
+    void AddPiece(const TailDirectory::Piece& piece, int64_t date_ms);
+  };
+  struct Group {
+    bool is_partition = true;
+    uint64_t term = 0;          // the chosen one; until is_chosen, the newest
+    bool is_chosen = false;     // or the group did not exist yet
+    bool has_position = false;  // a tail up to positions_ms has named it, or likewise
+    int64_t complete_ms = 0;
+    std::map<uint64_t, Notes> notes = {};
+    std::optional<std::string> queues = {};
+    std::string later_queues = {};  // the oldest state behind positions_ms
+    bool has_all_offsets = false;
+    bool is_older_than_tails = true;
+  };
+
+  bool IsOpen(const Group& group) const;
+  void AddClaim(const Claim& claim, int64_t date_ms, const TailDirectory& directory);
+  void AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms);
+  void AddOffsets(const TailDirectory::OffsetsNote& note, int64_t date_ms);
+  PartitionPoint PointOf(const Group& group) const;
+  void FindMissingTails();
+
+  RestorePoint& point_;
+  const bool wants_all_ = point_.query.positions_ms.has_value();
+  const int64_t positions_ms_ = point_.query.positions_ms.value_or(point_.query.until_ms);
+
+  std::map<GroupId, Group> groups_;
+  size_t open_ = 0;  // of those
+  std::map<GroupId, ConsumerGroups> later_offsets_;  // as `later_queues`
+  int64_t oldest_ms_ = 0;
+  std::set<std::pair<NodeId, int64_t>> expected_;  // tails that a later one names as its previous
+};
+
+}  // namespace jangada::server::backup

@@ -1,0 +1,163 @@
+#include "server/backup/point_loader.h"
+
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "server/backup/point_builder.h"
+#include "server/backup/prefetcher.h"
+#include "server/bucket/envelope.h"
+#include "server/controller/records.h"
+
+namespace jangada::server::backup {
+namespace {
+
+/// Beyond so many damaged ones in a row, no older image is tried.
+constexpr int32_t kImagesToTry = 8;
+
+bool IsDamage(const Error& error) {
+  return error.code == ErrorCode::kDataCorrupt || error.code == ErrorCode::kNotFound;
+}
+
+class PointLoader : public std::enable_shared_from_this<PointLoader> {
+ public:
+  PointLoader(const Context& context, const PointQuery& query, Callback<Result<PointPtr>> done)
+      : context_(context), point_{.query = query}, done_(std::move(done)) {}
+
+  void Start() {
+    const std::string folder = bucket::ImagesFolder(query().backup, query().generation);
+    context_.store().List({.prefix = folder,
+                           .after = bucket::KeyBefore(folder, query().until_ms),
+                           .limit = kImagesToTry},
+                          context_.home, Step(&PointLoader::OnImagesListed));
+  }
+
+ private:
+  const PointQuery& query() const { return point_.query; }
+
+  template <class T>
+  Callback<Result<T>> Step(void (PointLoader::*step)(const Result<T>&)) {
+    return [self = shared_from_this(), step](const Result<T>& value) { ((*self).*step)(value); };
+  }
+
+  // ---- the image ----
+
+  void OnImagesListed(const Result<storage::ObjectListing>& listing) {
+    if (!listing.ok()) return done_(listing.error());
+    listed_.assign(listing->objects.begin(), listing->objects.end());
+    ReadImage();
+  }
+
+  void ReadImage() {
+    if (!listed_.empty()) {
+      return context_.store().Get({.key = listed_.front().key}, context_.home,
+                                  Step(&PointLoader::OnImage));
+    }
+    if (!point_.faults.empty()) return done_(bucket::DamagedObject(point_.faults.front().key));
+    done_(Error{ErrorCode::kNotFound, "the backup has no list of topics from that moment"});
+  }
+
+  Status TakeImage(const std::string& key, const Result<Bytes>& bytes) {
+    if (!bytes.ok()) return bytes.error();
+    const std::optional<bucket::DatedKey> name = bucket::DatedKey::Parse(key);
+    if (!name) return bucket::DamagedObject(key);
+    TRY_ASSIGN(const std::string_view contents, bucket::Unseal(bytes->view(), key));
+    TRY_ASSIGN(point_.image, record::DecodeMetadata(contents));
+    point_.image_bytes = contents;
+    point_.image_ms = name->date_ms;
+    return {};
+  }
+
+  void OnImage(const Result<Bytes>& bytes) {
+    const std::string key = std::move(listed_.front().key);
+    listed_.pop_front();
+    const Status taken = TakeImage(key, bytes);
+    if (taken.ok()) return BeginPass();
+    if (!IsDamage(taken.error())) return done_(taken.error());
+    point_.faults.push_back({key, "is damaged"});
+    ReadImage();
+  }
+
+  // ---- the tails ----
+
+  void BeginPass() {
+    pass_ = point_;
+    builder_.emplace(&pass_);
+    prefetcher_.emplace(context_.store(), context_.home);
+    tails_.clear();
+    ListTails(bucket::KeyBefore(TailsFolder(), query().until_ms));
+  }
+
+  std::string TailsFolder() const {
+    return bucket::TailsFolder(query().backup, query().generation);
+  }
+
+  void ListTails(std::string after) {
+    context_.store().List({.prefix = TailsFolder(), .after = std::move(after)}, context_.home,
+                          Step(&PointLoader::OnTailsListed));
+  }
+
+  void OnTailsListed(const Result<storage::ObjectListing>& listing) {
+    if (!listing.ok()) return done_(listing.error());
+    next_page_ = listing->has_more ? listing->objects.back().key : "";
+    for (const storage::ObjectListing::Object& object : listing->objects) {
+      const std::optional<bucket::DatedKey> name = bucket::DatedKey::Parse(object.key);
+      if (!name) continue;
+      tails_.push_back({*name, object.size});
+      prefetcher_->Add({object.key, storage::ByteRange{0, name->head_bytes}}, name->head_bytes);
+    }
+    ReadTail();
+  }
+
+  void ReadTail() {
+    if (tails_.empty() && !next_page_.empty()) return ListTails(next_page_);
+    if (tails_.empty() || !builder_->Needs(tails_.front().name.date_ms)) return EndPass();
+    prefetcher_->Next(Step(&PointLoader::OnTail));
+  }
+
+  void OnTail(const Result<Bytes>& head) {
+    const RestorePoint::Tail tail = tails_.front();
+    tails_.pop_front();
+    const std::string key = tail.name.In(TailsFolder());
+    const Result<TailDirectory> directory =
+        head.ok() ? DecodeDirectory(head->view(), key) : head.error();
+    if (directory.ok()) {
+      builder_->Add(tail, *directory);
+    } else if (directory.error().code == ErrorCode::kDataCorrupt) {
+      builder_->AddDamaged(tail.name, key);
+    } else if (directory.error().code != ErrorCode::kNotFound) {  // else it was swept meanwhile
+      return done_(directory.error());
+    }
+    ReadTail();
+  }
+
+  /// The first pass only finds the date from which the positions are taken.
+  void EndPass() {
+    builder_->Finish();
+    if (query().positions_ms) return done_(std::make_shared<const RestorePoint>(std::move(pass_)));
+    const int64_t complete_ms = pass_.complete_ms > 0 ? pass_.complete_ms : pass_.newest_ms;
+    point_.query.positions_ms =
+        std::max<int64_t>(0, complete_ms - context_.bucket.tuning().positions_margin_ms);
+    BeginPass();
+  }
+
+  const Context& context_;
+  RestorePoint point_;  // without what tails say
+  Callback<Result<PointPtr>> done_;
+  std::deque<storage::ObjectListing::Object> listed_;  // images
+
+  // Of the pass under way.
+  RestorePoint pass_;
+  std::optional<PointBuilder> builder_;
+  std::optional<Prefetcher> prefetcher_;
+  std::deque<RestorePoint::Tail> tails_;
+  std::string next_page_;
+};
+
+}  // namespace
+
+void LoadPoint(const Context& context, const PointQuery& query, Callback<Result<PointPtr>> done) {
+  std::make_shared<PointLoader>(context, query, std::move(done))->Start();
+}
+
+}  // namespace jangada::server::backup

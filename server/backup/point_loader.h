@@ -1,0 +1,17 @@
+// Reads a RestorePoint from the bucket: the image, and the directories of the tails. Its requests grow
+// with the tails of one chunk_age_ms, and neither with the history nor with the partitions.
+#pragma once
+
+#include <memory>
+
+#include "server/backup/context.h"
+#include "server/backup/restore_point.h"
+
+namespace jangada::server::backup {
+
+using PointPtr = std::shared_ptr<const RestorePoint>;
+
+/// kNotFound: the generation has no image up to that date.
+void LoadPoint(const Context& context, const PointQuery& query, Callback<Result<PointPtr>> done);
+
+}  // namespace jangada::server::backup

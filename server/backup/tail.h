@@ -1,0 +1,40 @@
+// Tails: the objects in which a node says, every few seconds, how the groups stand that it leads. They
+// are the commit points of the backup: a restore trusts no chunk that a tail does not name. The format
+// never changes silently: docs/storage-format.md. Pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "jangada/v1/bucket_objects.pb.h"
+#include "raft/types.h"
+#include "server/bucket/keys.h"
+
+namespace jangada::server::backup {
+
+using TailDirectory = v1::bucket::TailDirectory;
+
+/// The node led the group in that term.
+struct Claim {
+  GroupId group;
+  uint64_t term = 0;
+  int64_t complete_ms = 0;  // the bucket has all that was acknowledged before; 0: not yet
+};
+
+/// REQUIRES: ascending groups.
+void WriteClaims(const std::vector<Claim>& claims, int64_t date_ms, TailDirectory* directory);
+std::vector<Claim> ReadClaims(const TailDirectory& directory, int64_t date_ms);
+
+/// `head`: the first DatedKey::head_bytes of the tail. kDataCorrupt, kUnsupportedVersion.
+Result<TailDirectory> DecodeDirectory(std::string_view head, const std::string& key);
+
+/// Calls `visit` for each note that has records, with their block as it is stored.
+using PieceVisitor = std::function<void(const TailDirectory::PartitionNote&, const Bytes& block)>;
+Status VisitPieces(const Bytes& tail, const bucket::DatedKey& name, const std::string& key,
+                   const PieceVisitor& visit);
+
+}  // namespace jangada::server::backup

@@ -1,0 +1,27 @@
+// Verifier: an operator's check of the newest moment of a backup. One runs at a time, and the node
+// keeps its outcome until the next.
+#pragma once
+
+#include <memory>
+
+#include "jangada/v1/backup.pb.h"
+#include "server/backup/context.h"
+
+namespace jangada::server::backup {
+
+class Verifier {
+ public:
+  explicit Verifier(const Context& context) : context_(context) {}
+
+  /// Starts one if the request says so and none runs. Answers how the last one stands.
+  const v1::Verification& Verify(const v1::VerifyBackupRequest& request);
+
+ private:
+  void Check(const Uuid& backup, uint32_t last_generation, bool reads_records);
+  void End(const Status& status);
+
+  const Context& context_;
+  const std::shared_ptr<v1::Verification> progress_ = std::make_shared<v1::Verification>();
+};
+
+}  // namespace jangada::server::backup

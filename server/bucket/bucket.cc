@@ -1,0 +1,34 @@
+#include "server/bucket/bucket.h"
+
+#include "base/troubles.h"
+
+namespace jangada::server::bucket {
+namespace {
+
+constexpr troubles::Trouble kFailing{
+    .kind = "bucket_failing",
+    .severity = troubles::Severity::kWarning,
+    .what = "failed requests to its bucket",
+    .impact = "the backup grows old, tiered records stay on the disks, and compaction waits",
+    .next = "see `jangada bucket status`"};
+constexpr troubles::Trouble kDamaged{
+    .kind = "backup_damaged",
+    .severity = troubles::Severity::kCritical,
+    .what = "found missing or damaged objects in its bucket",
+    .impact = "readers and restores cannot get past their records",
+    .next = "run `jangada bucket verify`"};
+
+}  // namespace
+
+Bucket::Bucket(const Context& context)
+    : context_(context),
+      reader_(context.store, context.executor, context.workers,
+              static_cast<size_t>(context.config.cache_bytes)),
+      uploads_(context.executor, context.tuning.upload_bytes, context.config.max_bytes_per_second) {
+}
+
+void NoteTrouble(const Error& error) {
+  troubles::Note(error.code == ErrorCode::kDataCorrupt ? kDamaged : kFailing, error.message);
+}
+
+}  // namespace jangada::server::bucket

@@ -1,0 +1,75 @@
+// Bucket: what the partitions of a node share of its object storage: the store, one cache, one line
+// of uploads, and the knowledge whether this cluster may write. Any thread.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "server/bucket/chunk_reader.h"
+#include "server/bucket/upload_line.h"
+#include "server/cluster/backup_state.h"
+#include "server/cluster/metadata_cache.h"
+#include "server/config/config.h"
+
+namespace jangada::server::bucket {
+
+/// The sizes that no option sets. The simulator makes them small.
+struct Tuning {
+  size_t block_bytes = 4 << 20;
+  size_t page_extents = 32;
+  size_t tail_bytes = 32 << 20;
+  size_t upload_bytes = 128 << 20;  // of the chunks under way
+  /// Nodes' clocks differ, and a leader learns late that it was replaced. So positions are taken
+  /// this long before the date up to which all partitions are complete.
+  int64_t positions_margin_ms = 2'000;
+  /// An owner that has written within this time is taken over only by force.
+  int64_t owner_silence_ms = 60'000;
+};
+
+enum class Ownership : uint8_t {
+  kUnknown,  // the bucket has not answered yet
+  kOwner,
+  kReader,  // the cluster has no backup, or may not write to it
+};
+
+class Bucket {
+ public:
+  struct Context {  // all outlive the bucket
+    const Config::ObjectStorage& config;
+    Tuning tuning;
+    storage::ObjectStore& store;
+    Executor& executor;
+    const MetadataCache& metadata;
+    Workers* workers = nullptr;
+  };
+
+  explicit Bucket(const Context& context);
+  ~Bucket() { uploads_.Stop(); }
+  Bucket(const Bucket&) = delete;
+  Bucket& operator=(const Bucket&) = delete;
+
+  const Config::ObjectStorage& config() const { return context_.config; }
+  const Tuning& tuning() const { return context_.tuning; }
+  /// With so much, a chunk is cheaper than uploading the records twice.
+  int64_t min_chunk_bytes() const { return context_.config.chunk_bytes / 4; }
+  storage::ObjectStore& store() const { return context_.store; }
+  ChunkReader& reader() { return reader_; }
+  UploadLine& uploads() { return uploads_; }
+
+  /// nullptr: there is none, as far as this node knows.
+  std::shared_ptr<const BackupState> backup() const { return context_.metadata.Get()->backup; }
+  Ownership ownership() const { return ownership_; }
+  void SetOwnership(Ownership ownership) { ownership_ = ownership; }
+
+ private:
+  const Context context_;
+  ChunkReader reader_;
+  UploadLine uploads_;
+  std::atomic<Ownership> ownership_ = Ownership::kUnknown;
+};
+
+/// Tells the operator of an error that the bucket has caused.
+void NoteTrouble(const Error& error);
+
+}  // namespace jangada::server::bucket

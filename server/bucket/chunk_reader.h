@@ -1,0 +1,77 @@
+// ChunkReader: finds and reads a partition's records in the bucket, through the node's cache.
+//
+// Any thread may call; `done` is posted to `reply_to`. Errors: kIoError (the bucket fails),
+// kDataCorrupt (an object is missing or damaged), kUnavailable (try again).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/bucket/range_cache.h"
+
+namespace jangada::server::bucket {
+
+/// A partition's chunks, as one version of its index names them.
+struct RemoteLog {
+  std::string folder;
+  std::vector<Extent> extents;
+};
+using RemoteLogPtr = std::shared_ptr<const RemoteLog>;
+
+struct RemoteRecords {
+  /// From the first that ends after the offset on. Empty: the chunks have none, or `is_pending`.
+  std::vector<raft::Entry> entries = {};
+  std::vector<storage::AbortedTransaction> aborted = {};  // that reach into them
+  bool is_pending = false;  // the time was up first; the download goes on
+};
+
+class ChunkReader {
+ public:
+  /// It must hold for a page if it holds for one of its chunks.
+  using Predicate = std::function<bool(const Extent&)>;
+  static constexpr int64_t kNoDeadline = -1;
+
+  ChunkReader(storage::ObjectStore& store, Executor& executor, Workers* workers, size_t cache_bytes)
+      : executor_(executor), cache_(store, executor, workers, cache_bytes) {}
+
+  /// The first chunk that ends after `offset` and satisfies `wanted`; an empty one takes any.
+  void FindChunk(RemoteLogPtr log, int64_t offset, Predicate wanted, Executor& reply_to,
+                 Callback<Result<std::optional<Extent>>> done);
+  /// An offset from `offset` on, before which no record is so late. The block that holds it has, or
+  /// had, one that is. nullopt: no block has.
+  void SeekTime(RemoteLogPtr log, int64_t offset, int64_t timestamp_ms, Executor& reply_to,
+                Callback<Result<std::optional<int64_t>>> done);
+  /// At most `max_bytes` of one block, but one entry at least. With a `wait_us` of 0 it answers
+  /// what is cached.
+  void Read(RemoteLogPtr log, int64_t offset, size_t max_bytes, int64_t wait_us, Executor& reply_to,
+            Callback<Result<RemoteRecords>> done);
+
+  size_t cache_bytes() const { return cache_.bytes(); }
+
+ private:
+  struct Search;
+  /// A block, and the chunk that it is in.
+  struct Place {
+    Extent chunk;
+    RangeCache::RangePtr footer;
+    size_t block = 0;
+  };
+  using Found = Callback<Result<std::optional<Extent>>>;
+  using Placed = Callback<Result<std::optional<Place>>>;
+
+  void Descend(std::unique_ptr<Search> search, const std::vector<Extent>& extents);
+  void FindBlock(const RemoteLogPtr& log, int64_t offset, int64_t timestamp_ms, Placed done);
+  void ReadAt(const RemoteLogPtr& log, int64_t offset, size_t max_bytes,
+              Callback<Result<RemoteRecords>> done);
+  void ReadAhead(const RemoteLogPtr& log, const Place& place, size_t blocks);
+
+  Executor& executor_;
+  RangeCache cache_;
+};
+
+}  // namespace jangada::server::bucket

@@ -1,0 +1,222 @@
+#include "server/partition/bucket/restorer.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/log.h"
+#include "server/bucket/block.h"
+#include "server/bucket/bucket.h"
+#include "server/bucket/keys.h"
+#include "server/partition/bucket/settled_batches.h"
+#include "storage/record_batch/blank.h"
+#include "storage/record_batch/marker.h"
+
+namespace jangada::server {
+namespace {
+
+constexpr size_t kDownloadBytes = 1 << 20;
+/// Appended before their commit is awaited.
+constexpr size_t kBatchesAtOnce = 2'048;
+constexpr int64_t kThrottledPauseUs = 20'000;
+
+}  // namespace
+
+Restorer::~Restorer() {
+  if (done_) End(Error{ErrorCode::kNotLeader, "the partition's leader has changed"});
+}
+
+const RestoreState& Restorer::restore() const {
+  CHECK(state_ != nullptr && state_->restore.has_value());
+  return *state_->restore;
+}
+
+void Restorer::Begin(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done) {
+  CHECK(!is_busy());
+  backup_ = std::move(backup);
+  state_ = core_.options().bucket->backup();
+  done_ = std::move(done);
+  queued_.clear();
+  queued_to_ = replica_.next_offset();
+}
+
+/// In a later turn, so that the caller's next call finds no step of this one on the stack.
+void Restorer::End(const Status& status) {
+  core_.executor().Post([status, done = std::exchange(done_, nullptr)]() mutable { done(status); });
+}
+
+// ---- appending ----
+
+void Restorer::QueueHoleTo(int64_t offset) {
+  while (queued_to_ < offset) {
+    const auto count = static_cast<int32_t>(
+        std::min<int64_t>(offset - queued_to_, std::numeric_limits<int32_t>::max()));
+    queued_.push_back({.record_count = count, .payload = storage::EmptyBatch(count)});
+    queued_to_ += count;
+  }
+}
+
+void Restorer::QueueBatch(const raft::Entry& batch) {
+  if (batch.base_offset < queued_to_) return;
+  QueueHoleTo(batch.base_offset);
+  queued_.push_back(batch);
+  queued_to_ = bucket::EndOf(batch);
+}
+
+void Restorer::AppendQueued(Step then) {
+  if (queued_.empty()) return (this->*then)();
+  const auto under_way = std::make_shared<size_t>(0);
+  const auto go_on = [this, alive = std::weak_ptr<bool>(life_), under_way,
+                      then](const Result<Proposed>& applied) {
+    if (alive.expired() || *under_way == 0) return;
+    *under_way = applied.ok() ? *under_way - 1 : 0;
+    if (*under_way == 0) applied.ok() ? AppendQueued(then) : End(applied.error());
+  };
+  Status refused;
+  while (!queued_.empty() && *under_way < kBatchesAtOnce && refused.ok()) {
+    const raft::Entry& next = queued_.front();
+    refused = core_.context().store.usage().accepts_produce
+                  ? replica_.TryAppend(raft::EntryType::kRecords, next.payload, next.record_count,
+                                       go_on)
+                  : Error{ErrorCode::kDiskFull, "the disk is full; give the node more space"};
+    if (!refused.ok()) break;
+    ++*under_way;
+    queued_.pop_front();
+  }
+  if (*under_way > 0) return;
+  if (refused.error().code != ErrorCode::kThrottled) return End(refused);
+  core_.executor().After(kThrottledPauseUs, [this, alive = std::weak_ptr<bool>(life_), then] {
+    if (!alive.expired()) AppendQueued(then);
+  });
+}
+
+// ---- chunks ----
+
+bool Restorer::MustDownload(const PartitionBackup& backup) const {
+  const bucket::ChunkIndex& index = backup.chunks.index();
+  return core_.options().restores_locally && !index.extents.empty() &&
+         replica_.next_offset() < index.end_offset;
+}
+
+void Restorer::Download(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done) {
+  Begin(std::move(backup), std::move(done));
+  DownloadNext();
+}
+
+bucket::RemoteLogPtr Restorer::Remote() const {
+  return std::make_shared<const bucket::RemoteLog>(bucket::RemoteLog{
+      bucket::PartitionFolder(state_->id, core_.options().topic_id, core_.where().partition),
+      backup_->chunks.index().extents});
+}
+
+void Restorer::DownloadNext() {
+  if (!MustDownload(*backup_)) return Succeed();
+  auto on_read = [this, alive = std::weak_ptr<bool>(life_)](Result<bucket::RemoteRecords> read) {
+    if (alive.expired()) return;
+    if (!read.ok()) return OnDownloaded(read.error(), 0);
+    const int64_t end_offset = read->entries.empty() ? backup_->chunks.index().end_offset
+                                                     : bucket::EndOf(read->entries.back());
+    RunAside(
+        core_.options().workers, CallerKeyOf("restore"), core_.executor(),
+        [records = *std::move(read)] { return SettledBatches(records); },
+        [this, alive, end_offset](const Result<std::vector<raft::Entry>>& batches) {
+          if (!alive.expired()) OnDownloaded(batches, end_offset);
+        });
+  };
+  core_.options().bucket->reader().Read(Remote(), std::max(queued_to_, backup_->log_start_offset),
+                                        kDownloadBytes, bucket::ChunkReader::kNoDeadline,
+                                        core_.executor(), std::move(on_read));
+}
+
+void Restorer::OnDownloaded(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset) {
+  if (!batches.ok()) {
+    const bool is_damage = batches.error().code == ErrorCode::kDataCorrupt;
+    return is_damage && restore().skips_damaged ? SkipChunk() : End(batches.error());
+  }
+  for (const raft::Entry& batch : *batches) QueueBatch(batch);
+  QueueHoleTo(end_offset);
+  AppendQueued(&Restorer::DownloadNext);
+}
+
+void Restorer::SkipChunk() {
+  const int64_t from = std::max(queued_to_, backup_->log_start_offset);
+  auto on_found = [this, alive = std::weak_ptr<bool>(life_),
+                   from](const Result<std::optional<bucket::Extent>>& found) {
+    if (alive.expired()) return;
+    if (!found.ok() && found.error().code != ErrorCode::kDataCorrupt) return End(found.error());
+    // Without the page that names the chunk, all of that page is lost.
+    const std::vector<bucket::Extent>& extents = backup_->chunks.index().extents;
+    const auto page = std::ranges::upper_bound(extents, from, {}, &bucket::Extent::end_offset);
+    const int64_t end = (found.ok() ? *found : std::nullopt).value_or(*page).end_offset;
+    log::Warn("the restore gives up damaged records topic={} partition={} from={} to={}",
+              core_.where().topic, core_.where().partition, from, end);
+    OnDownloaded(std::vector<raft::Entry>(), end);
+  };
+  core_.options().bucket->reader().FindChunk(Remote(), from, nullptr, core_.executor(),
+                                             std::move(on_found));
+}
+
+// ---- tails ----
+
+void Restorer::Replay(std::shared_ptr<const PartitionBackup> backup,
+                      const std::vector<raft::Entry>& batches, Callback<Status> done) {
+  Begin(std::move(backup), std::move(done));
+  const int64_t start = backup_->chunks.index().end_offset;
+  for (const raft::Entry& batch : batches) {
+    if (bucket::EndOf(batch) <= start || bucket::EndOf(batch) > backup_->end_offset) continue;
+    if (batch.base_offset > std::max(start, queued_to_) && !restore().skips_damaged) break;
+    QueueBatch(batch);
+  }
+  AppendQueued(&Restorer::Succeed);
+}
+
+// ---- the end ----
+
+void Restorer::Finish(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done) {
+  Begin(std::move(backup), std::move(done));
+  const int64_t reached = std::max(queued_to_, backup_->chunks.index().end_offset);
+  if (reached < backup_->end_offset && !restore().skips_damaged) {
+    return End(Error{ErrorCode::kDataCorrupt, "a tail in the bucket is missing or damaged"});
+  }
+  QueueHoleTo(backup_->end_offset);
+  AppendQueued(&Restorer::AbortNext);
+}
+
+void Restorer::AbortNext() {
+  const OpenTransactions& transactions = core_.state().transactions();
+  const OpenTransaction* open = transactions.Oldest();
+  if (open == nullptr) return ProposeEnd();
+  OpenTransactions others = transactions;
+  others.End(open->begun.producer.producer_id);
+  const storage::Marker abort{.producer_id = open->begun.producer.producer_id,
+                              .epoch = open->begun.producer.epoch,
+                              .timestamp_ms = core_.context().DateMs(),
+                              .first_offset = open->first_offset,
+                              .stable_offset = others.StableOffset(replica_.next_offset() + 1)};
+  queued_.push_back({.record_count = 1, .payload = storage::EncodeMarker(abort)});
+  AppendQueued(&Restorer::AbortNext);
+}
+
+void Restorer::ProposeEnd() {
+  const queues::QueueStates former =
+      queues::QueueStates::Decode(backup_->queues, std::numeric_limits<int64_t>::max())
+          .value_or(queues::QueueStates());
+  const queues::QueueStates queues =
+      former.Restored([this](uint64_t id) { return restore().QueueIdOf(id); },
+                      {backup_->log_start_offset, backup_->end_offset});
+  const bucket::BucketCommand end{.kind = bucket::BucketCommand::Kind::kEndRestore,
+                                  .offset = backup_->log_start_offset,
+                                  .chunks = backup_->chunks.Encode(),
+                                  .queues = queues.Encode(),
+                                  .is_local = core_.options().restores_locally};
+  // Applying it destroys this restorer.
+  replica_.Append(raft::EntryType::kCommand, EncodeCommand(end), 0,
+                  [&shard = core_.executor(),
+                   done = std::exchange(done_, nullptr)](const Result<Proposed>& applied) mutable {
+                    shard.Post([applied, done = std::move(done)]() mutable {
+                      done(applied.ok() ? Status() : Status(applied.error()));
+                    });
+                  });
+}
+
+}  // namespace jangada::server

@@ -1,0 +1,249 @@
+#include "server/partition/bucket/uploader.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "server/bucket/bucket.h"
+#include "server/partition/bucket/tiered_log.h"
+
+namespace jangada::server {
+namespace {
+
+using bucket::BucketCommand;
+
+constexpr int64_t kHourMs = 3'600'000;
+
+/// The part of `bytes` that falls to `part` of `whole` offsets.
+int64_t ShareOf(int64_t bytes, int64_t part, int64_t whole) {
+  if (part <= 0 || whole <= 0) return 0;
+  const double share = std::min(static_cast<double>(part) / static_cast<double>(whole), 1.0);
+  return static_cast<int64_t>(static_cast<double>(bytes) * share);
+}
+
+}  // namespace
+
+Uploader::Uploader(const PartitionCore& core)
+    : core_(core), pending_since_us_(core.executor().NowUs()) {
+  const int64_t end = state_.high_watermark();
+  pending_bytes_ = ShareOf(core_.context().store.LogBytes(core_.group()).value_or(0),
+                           end - chunks_.index().end_offset, end - state_.local_start_offset());
+}
+
+Uploader::~Uploader() {
+  for (Waiting& waiting : waiting_) {
+    waiting.done(Error{ErrorCode::kNotLeader, "the partition's leader has changed; try again"});
+  }
+}
+
+// ---- events ----
+
+void Uploader::OnBatchApplied(size_t bytes) {
+  if (pending_bytes_ == 0) pending_since_us_ = core_.executor().NowUs();
+  pending_bytes_ += static_cast<int64_t>(bytes);
+  if (!is_busy_ && pending_bytes_ >= bucket_.config().chunk_bytes && Writes() &&
+      !chunks_.rewrite() && StableBytes() >= bucket_.config().chunk_bytes) {
+    UploadNext();
+  }
+}
+
+void Uploader::OnRound(const BackupState& backup) {
+  is_paused_ = false;
+  first_generation_ = backup.first_generation;
+  // Tails hold records too, and go once chunks have taken those.
+  if (std::exchange(erase_ms_, backup.erase_ms) != backup.erase_ms &&
+      backup.erased_ms < backup.erase_ms) {
+    wanted_offset_ = state_.high_watermark();
+  }
+  if (chunks_.index().end_offset >= state_.high_watermark()) pending_bytes_ = 0;
+  Work();
+}
+
+void Uploader::NotePending(int64_t bytes) { pending_bytes_ = std::max(pending_bytes_, bytes); }
+
+void Uploader::AwaitChunks(int64_t offset, Callback<Status> done) {
+  if (offset <= cleaning_limit()) return done({});
+  if (!Writes()) {
+    return done(Error{ErrorCode::kUnavailable,
+                      "compaction waits for the bucket; see `jangada bucket status`"});
+  }
+  waiting_.push_back({offset, std::move(done)});
+  Work();
+}
+
+// ---- what is due ----
+
+bool Uploader::Writes() const {
+  return !is_paused_ && core_.config().uploads && bucket_.ownership() == bucket::Ownership::kOwner;
+}
+
+int64_t Uploader::cleaning_limit() const {
+  if (!core_.config().uploads || bucket_.ownership() == bucket::Ownership::kReader) {
+    return std::numeric_limits<int64_t>::max();
+  }
+  return chunks_.growing().end_offset;
+}
+
+bool Uploader::holds_up_compaction() const {
+  return core_.config().compacts && !problem_.empty() &&
+         cleaning_limit() < state_.last_stable_offset();
+}
+
+int64_t Uploader::StableBytes() const {
+  const int64_t from = chunks_.index().end_offset;
+  return ShareOf(pending_bytes_, state_.last_stable_offset() - from,
+                 state_.high_watermark() - from);
+}
+
+bool Uploader::is_streaming() const {
+  const int64_t least = bucket_.min_chunk_bytes();
+  return !chunks_.rewrite() && StableBytes() >= least && pending_bytes_ - StableBytes() < least;
+}
+
+bool Uploader::HoldsCleanedRecords() const {
+  const CleanPoints points = state_.compaction().points();
+  const bucket::ChunkIndex& index = chunks_.index();
+  return !index.extents.empty() && !state_.has_remote_records() &&
+         (points.clean_point > index.clean_point || points.delete_horizon > index.delete_horizon);
+}
+
+bool Uploader::HoldsTrimmedRecords() const {
+  return chunks_.index().first_held < state_.log_start_offset();
+}
+
+bool Uploader::HasErased(int64_t date_ms) const {
+  const bool holds_deleted = HoldsCleanedRecords() || HoldsTrimmedRecords();
+  return !holds_deleted || chunks_.index().erased_ms >= date_ms;
+}
+
+/// Half of the bound is left for tails and for delete_delay_ms.
+bool Uploader::IsErasureDue() const {
+  const int64_t within_ms = bucket_.config().erase_within_hours * kHourMs / 2;
+  return !HasErased(std::max(erase_ms_, core_.context().DateMs() - within_ms));
+}
+
+bool Uploader::IsChunkDue() const {
+  const int64_t end = chunks_.index().end_offset;
+  if (end >= state_.last_stable_offset()) return false;
+  const TopicConfig& config = core_.config();
+  int64_t age_ms = bucket_.config().chunk_age_ms;
+  if (config.tiers) age_ms = std::min(age_ms, config.segment_ms);
+  if (config.tiers && config.local_retention_ms >= 0) {
+    age_ms = std::min(age_ms, config.local_retention_ms);
+  }
+  // Tails cannot stand for the holes of a cleaned log.
+  const bool is_wanted = !waiting_.empty() || end < wanted_offset_ ||
+                         end < state_.compaction().points().clean_point;
+  return is_wanted || StableBytes() >= bucket_.min_chunk_bytes() ||
+         (core_.executor().NowUs() - pending_since_us_) / 1000 >= age_ms;
+}
+
+bool Uploader::IsRewriteDue() const {
+  const int64_t clean_point = state_.compaction().points().clean_point;
+  if (!HoldsCleanedRecords() || chunks_.index().end_offset < clean_point) return false;
+  if (core_.replica().cleaning().mark().clean_point < clean_point) return false;
+  const int64_t log_bytes = core_.context().store.LogBytes(core_.group()).value_or(0);
+  return IsErasureDue() || chunks_.index().Bytes(state_.log_start_offset()) >
+                               (2 * log_bytes) + bucket_.min_chunk_bytes();
+}
+
+bool Uploader::MustForget() const {
+  const std::vector<bucket::Extent>& extents = chunks_.index().extents;
+  if (extents.empty() || state_.has_remote_records()) return false;
+  // The order to upload again drops the whole index, so its last chunk tells.
+  return !core_.config().uploads || extents.back().id.generation < first_generation_;
+}
+
+// ---- doing it ----
+
+void Uploader::Work() {
+  if (is_busy_ || is_paused_ || bucket_.ownership() != bucket::Ownership::kOwner) return;
+  if (MustForget()) return Propose({.kind = BucketCommand::Kind::kForget});
+  if (const std::optional<bucket::ChunkIndex>& rewrite = chunks_.rewrite()) {
+    // A new leader may not have cleaned as far as the one that began.
+    if (core_.replica().cleaning().mark().clean_point >= rewrite->clean_point) UploadNext();
+  } else if (!is_streaming() && IsRewriteDue()) {
+    Propose({.kind = BucketCommand::Kind::kBeginRewrite,
+             .clean_point = state_.compaction().points().clean_point,
+             .erased_ms = std::max(erase_ms_, core_.context().DateMs())});
+  } else if (HoldsTrimmedRecords() && !HoldsCleanedRecords() && IsErasureDue()) {
+    ReplaceFront();
+  } else if (Writes() && IsChunkDue()) {
+    UploadNext();
+  }
+}
+
+void Uploader::UploadNext() {
+  is_busy_ = true;
+  const int64_t from = chunks_.index().end_offset;
+  const int64_t began_us = core_.executor().NowUs();
+  const int64_t stable_bytes = StableBytes();
+  const ChunkOrder order{
+      .expected_bytes = chunks_.rewrite() ? bucket_.config().chunk_bytes : pending_bytes_,
+      .erased_ms = std::max(erase_ms_, core_.context().DateMs())};
+  UploadChunk(core_, leadership_, order, [=, this](const Result<ChunkOutcome>& outcome) {
+    if (!outcome.ok()) return OnDone(outcome.error());
+    if (chunks_.index().end_offset > from) {
+      // A chunk that is not full has taken all that was stable, whatever the estimate was.
+      pending_bytes_ -= outcome->was_full ? outcome->bytes : std::max(outcome->bytes, stable_bytes);
+      const bool is_all = chunks_.index().end_offset >= state_.high_watermark();
+      pending_bytes_ = is_all ? 0 : std::max<int64_t>(pending_bytes_, 1);
+      if (outcome->was_full) NotePending(bucket_.min_chunk_bytes());
+      if (!outcome->was_full) pending_since_us_ = began_us;
+    }
+    // What came during the upload waits for the next round, or until it fills a chunk.
+    const bool goes_on = outcome->was_full || !waiting_.empty() ||
+                         StableBytes() >= bucket_.config().chunk_bytes;
+    OnDone({});
+    if (goes_on && outcome->bytes > 0) Work();
+  });
+}
+
+void Uploader::ReplaceFront() {
+  is_busy_ = true;
+  const int64_t erased_ms = std::max(erase_ms_, core_.context().DateMs());
+  auto on_found = [this, alive = std::weak_ptr<bool>(leadership_),
+                   erased_ms](const Result<std::optional<bucket::Extent>>& found) {
+    if (alive.expired()) return;
+    if (!found.ok()) return OnDone(found.error());
+    const std::optional<bucket::Extent>& first = *found;
+    if (!first) return OnDone({});
+    UploadChunk(core_, leadership_,
+                {.expected_bytes = first->bytes, .replaces = first, .erased_ms = erased_ms},
+                [this](const Result<ChunkOutcome>& outcome) {
+                  OnDone(outcome.ok() ? Status() : Status(outcome.error()));
+                });
+  };
+  TieredLog(core_).FindChunk(state_.log_start_offset(), nullptr, std::move(on_found));
+}
+
+void Uploader::Propose(const BucketCommand& command) {
+  is_busy_ = true;
+  core_.replica().Append(
+      raft::EntryType::kCommand, EncodeCommand(command), 0,
+      [this, alive = std::weak_ptr<bool>(leadership_)](const Result<Proposed>& applied) {
+        if (alive.expired()) return;
+        if (!applied.ok()) return OnDone(applied.error());
+        if (chunks_.index().extents.empty()) {
+          NotePending(core_.context().store.LogBytes(core_.group()).value_or(0));
+        }
+        OnDone({});
+      });
+}
+
+void Uploader::OnDone(const Status& status) {
+  is_busy_ = false;
+  is_paused_ = !status.ok();
+  problem_ = status.ok() ? "" : status.error().message;
+  for (Waiting& waiting : std::exchange(waiting_, {})) {
+    if (!status.ok()) {
+      waiting.done(Error{ErrorCode::kUnavailable, "compaction waits for the bucket: " + problem_});
+    } else if (waiting.offset <= cleaning_limit()) {
+      waiting.done({});
+    } else {
+      waiting_.push_back(std::move(waiting));
+    }
+  }
+}
+
+}  // namespace jangada::server

@@ -1,0 +1,84 @@
+// Uploader: decides when a partition's leader uploads a chunk, and when it writes chunks again to get
+// deleted records out of the bucket. It does one thing at a time. It has no timer: the node's rounds
+// drive it, and so do the records that come. On the partition's shard.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/partition/bucket/chunk_upload.h"
+
+namespace jangada::server {
+
+class Uploader {
+ public:
+  /// It exists while its replica is the ready leader on a node with a bucket.
+  explicit Uploader(const PartitionCore& core);
+  ~Uploader();
+  Uploader(const Uploader&) = delete;
+  Uploader& operator=(const Uploader&) = delete;
+
+  void OnBatchApplied(size_t bytes);
+  /// `backup`: as the round knows it. The cluster owns it.
+  void OnRound(const BackupState& backup);
+  /// So many bytes are surely in no chunk.
+  void NotePending(int64_t bytes);
+
+  /// Compaction may go up to this offset without harm to the chunks.
+  int64_t cleaning_limit() const;
+  /// Uploads until that limit has come so far. An error: it has not.
+  void AwaitChunks(int64_t offset, Callback<Status> done);
+
+  /// Chunks are about to take all but a few of the pending records, so tails need not.
+  bool is_streaming() const;
+  /// Whether no chunk holds a record that was deleted before that date.
+  bool HasErased(int64_t date_ms) const;
+  int64_t pending_bytes() const { return core_.config().uploads ? pending_bytes_ : 0; }
+  bool holds_up_compaction() const;
+  /// Why the last upload failed; empty: it did not.
+  const std::string& problem() const { return problem_; }
+
+ private:
+  struct Waiting {
+    int64_t offset = 0;
+    Callback<Status> done;
+  };
+
+  bool Writes() const;
+  int64_t StableBytes() const;
+  bool HoldsCleanedRecords() const;
+  bool HoldsTrimmedRecords() const;
+  bool IsErasureDue() const;
+  bool IsChunkDue() const;
+  bool IsRewriteDue() const;
+  bool MustForget() const;
+
+  void Work();
+  void UploadNext();
+  void ReplaceFront();
+  void Propose(const bucket::BucketCommand& command);
+  void OnDone(const Status& status);
+
+  // Constant after construction.
+  const PartitionCore& core_;
+  const PartitionState& state_ = core_.state();
+  const bucket::BucketState& chunks_ = state_.chunks();
+  bucket::Bucket& bucket_ = *core_.options().bucket;
+  const std::shared_ptr<bool> leadership_ = std::make_shared<bool>(true);
+
+  bool is_busy_ = false;
+  bool is_paused_ = true;  // until the next round: before the first one, and after a failure
+  std::string problem_;
+  int64_t pending_bytes_ = 0;  // behind the index that readers use, about
+  int64_t pending_since_us_ = 0;
+  int64_t erase_ms_ = 0;  // of the backup, as is the next one
+  uint32_t first_generation_ = 0;
+  int64_t wanted_offset_ = 0;  // an order to erase wants chunks up to here
+  std::vector<Waiting> waiting_;
+};
+
+}  // namespace jangada::server
