@@ -418,6 +418,82 @@ limits:
   # Unit: bytes; default: 16777216
   max_request_bytes: 16777216
 
+object_storage:
+  # The bucket that holds the cluster's continuous backup and the old records of tiered topics. The
+  # same on all nodes.
+  # Unit: s3://BUCKET[/PREFIX]; default: none
+  url: ""
+
+  # The S3 server, as https://HOST[:PORT]. By default Amazon S3 in the region.
+  # Unit: URL; default: none
+  endpoint: ""
+
+  # The bucket's region. By default AWS_REGION, AWS_DEFAULT_REGION, or us-east-1.
+  # Unit: name; default: none
+  region: ""
+
+  # Whether requests name the bucket in their path or in the host's name. auto: in the path if
+  # object_storage.endpoint is set or the bucket's name has a dot.
+  # Unit: auto, path or virtual; default: auto
+  addressing: auto
+
+  # The authorities (PEM) that the S3 server and the token service are checked against. By default
+  # the system's.
+  # Unit: path; default: none
+  ca_file: ""
+
+  # The proxy for the bucket, as http://HOST:PORT. By default https_proxy, http_proxy and no_proxy
+  # apply; only they may hold a password.
+  # Unit: URL; default: none
+  proxy: ""
+
+  # The bucket's keys, in the format of AWS's credentials file; read again when it changes. By
+  # default the node takes AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or else AWS_ROLE_ARN and
+  # AWS_WEB_IDENTITY_TOKEN_FILE.
+  # Unit: path; default: none
+  credentials_file: ""
+
+  # Where a web identity token is exchanged for credentials. By default Amazon's STS in the region
+  # for Amazon S3, and object_storage.endpoint for another server.
+  # Unit: URL; default: none
+  sts_endpoint: ""
+
+  # The instance metadata service (IMDSv2) that gives credentials if nothing else does:
+  # http://169.254.169.254 on EC2. By default it is never asked.
+  # Unit: URL; default: none
+  instance_metadata_url: ""
+
+  # How often each node uploads its newest records, offsets and queue states: about what a restore
+  # loses.
+  # Unit: ms; default: 5000
+  interval_ms: 5000
+
+  # A partition's records are uploaded as one chunk once it has gathered this much.
+  # Unit: bytes; default: 33554432
+  chunk_bytes: 33554432
+
+  # A partition with fewer records uploads them as a chunk after this long.
+  # Unit: ms; default: 3600000
+  chunk_age_ms: 3600000
+
+  # How long an object stays after the cluster has stopped needing it: how far back in time a
+  # restore can go. The same on all nodes.
+  # Unit: ms; default: 86400000
+  delete_delay_ms: 86400000
+
+  # How soon purged, trimmed and expired records are gone from the bucket. At least 4 times
+  # object_storage.delete_delay_ms.
+  # Unit: hours; default: 720
+  erase_within_hours: 720
+
+  # How fast each node uploads chunks. 0: no limit.
+  # Unit: bytes; default: 0
+  max_bytes_per_second: 0
+
+  # Records read from the bucket that are kept in memory, for the whole node.
+  # Unit: bytes; default: 134217728
+  cache_bytes: 134217728
+
 metrics:
   # Adds series of each partition to /metrics: log start, high watermark, lag. A node with thousands
   # of partitions then has thousands of series.

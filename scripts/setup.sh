@@ -32,6 +32,7 @@ packages=(
   libfmt-dev libspdlog-dev libyaml-cpp-dev libssl-dev libre2-dev nlohmann-json3-dev libcli11-dev
   libavro-dev libprotoc-dev                                               # the console decodes records
   libcurl4-openssl-dev libcjose-dev libjansson-dev ca-certificates        # tokens of identity providers
+  libpugixml-dev                                                          # S3's answers
   libgoogle-perftools-dev                                                 # tcmalloc
   libsystemd-dev                                                          # the watchdog
   libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests

@@ -4,5 +4,5 @@ jangada_library(jangada_dynamic_config SOURCES dynamic_config.cc PUBLIC jangada_
 jangada_library(jangada_log_level SOURCES log_level.cc PUBLIC jangada_base PRIVATE spdlog::spdlog)
 jangada_library(jangada_config COLD
   SOURCES config.cc config_table.cc console_password.cc environment.cc flatten_yaml.cc kafka_names.cc oidc_config.cc option_values.cc
-    security_config.cc
-  PUBLIC jangada_base PRIVATE jangada_oauth yaml-cpp)
+    object_storage_config.cc security_config.cc
+  PUBLIC jangada_base PRIVATE jangada_oauth jangada_s3_address yaml-cpp)

@@ -21,6 +21,7 @@
 #include "server/config/console_password.h"
 #include "server/config/flatten_yaml.h"
 #include "server/config/kafka_names.h"
+#include "server/config/object_storage_config.h"
 #include "server/config/oidc_config.h"
 #include "server/config/security_config.h"
 
@@ -358,6 +359,7 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   CheckSeedNodes(loaded.config, loaded.problems);
   CheckSecurity(loaded.config, draft.predates_security, loaded.problems);
   CheckOidc(loaded.config, loaded.problems);
+  CheckObjectStorage(loaded.config.object_storage, loaded.problems);
   CheckTimes(loaded.config, loaded.problems);
   CheckSizes(loaded.config, loaded.problems);
   CheckPaths(loaded.config, loaded.problems);
@@ -424,6 +426,9 @@ std::string ConfigHelp() {
 
 std::vector<std::string> ConfigWarnings(const Config& config) {
   std::vector<std::string> warnings = PathWarnings(config);
+  for (std::string& warning : ObjectStorageWarnings(config.object_storage)) {
+    warnings.push_back(std::move(warning));
+  }
   if (IsLoopback(config.peer.advertised->host)) return warnings;  // all nodes are on one machine
   if (IsLoopback(config.peer.listen.host)) {
     warnings.push_back("peer.listen: is " + config.peer.listen.ToString() +

@@ -376,6 +376,71 @@ std::vector<Option> StorageRows() {
   };
 }
 
+std::vector<Option> ObjectStorageRows() {
+  return {
+      {"object_storage.url", "s3://BUCKET[/PREFIX]",
+       "The bucket that holds the cluster's continuous backup and the old records of tiered "
+       "topics. The same on all nodes.",
+       FIELD(object_storage.url)},
+      {"object_storage.endpoint", "URL",
+       "The S3 server, as https://HOST[:PORT]. By default Amazon S3 in the region.",
+       FIELD(object_storage.endpoint)},
+      {"object_storage.region", "name",
+       "The bucket's region. By default AWS_REGION, AWS_DEFAULT_REGION, or us-east-1.",
+       FIELD(object_storage.region)},
+      OneOf({"object_storage.addressing", "auto, path or virtual",
+             "Whether requests name the bucket in their path or in the host's name. auto: in the "
+             "path if object_storage.endpoint is set or the bucket's name has a dot.",
+             FIELD(object_storage.addressing)},
+            {"auto", "path", "virtual"}),
+      {"object_storage.ca_file", "path",
+       "The authorities (PEM) that the S3 server and the token service are checked against. By "
+       "default the system's.",
+       FIELD(object_storage.ca_file)},
+      {"object_storage.proxy", "URL",
+       "The proxy for the bucket, as http://HOST:PORT. By default https_proxy, http_proxy and "
+       "no_proxy apply; only they may hold a password.",
+       FIELD(object_storage.proxy)},
+      {"object_storage.credentials_file", "path",
+       "The bucket's keys, in the format of AWS's credentials file; read again when it changes. By "
+       "default the node takes AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or else AWS_ROLE_ARN "
+       "and AWS_WEB_IDENTITY_TOKEN_FILE.",
+       FIELD(object_storage.credentials_file)},
+      {"object_storage.sts_endpoint", "URL",
+       "Where a web identity token is exchanged for credentials. By default Amazon's STS in the "
+       "region for Amazon S3, and object_storage.endpoint for another server.",
+       FIELD(object_storage.sts_endpoint)},
+      {"object_storage.instance_metadata_url", "URL",
+       "The instance metadata service (IMDSv2) that gives credentials if nothing else does: "
+       "http://169.254.169.254 on EC2. By default it is never asked.",
+       FIELD(object_storage.instance_metadata_url)},
+      {"object_storage.interval_ms", "ms",
+       "How often each node uploads its newest records, offsets and queue states: about what a "
+       "restore loses.",
+       FIELD(object_storage.interval_ms), 50, kHourMs},
+      {"object_storage.chunk_bytes", "bytes",
+       "A partition's records are uploaded as one chunk once it has gathered this much.",
+       FIELD(object_storage.chunk_bytes), 16 * kKiB, 64 * kMiB},
+      {"object_storage.chunk_age_ms", "ms",
+       "A partition with fewer records uploads them as a chunk after this long.",
+       FIELD(object_storage.chunk_age_ms), 100, 8'760 * kHourMs},
+      {"object_storage.delete_delay_ms", "ms",
+       "How long an object stays after the cluster has stopped needing it: how far back in time a "
+       "restore can go. The same on all nodes.",
+       FIELD(object_storage.delete_delay_ms), 100, 8'760 * kHourMs},
+      {"object_storage.erase_within_hours", "hours",
+       "How soon purged, trimmed and expired records are gone from the bucket. At least 4 times "
+       "object_storage.delete_delay_ms.",
+       FIELD(object_storage.erase_within_hours), 8, 87'600},
+      {"object_storage.max_bytes_per_second", "bytes",
+       "How fast each node uploads chunks. 0: no limit.",
+       FIELD(object_storage.max_bytes_per_second), 0, kTiB},
+      {"object_storage.cache_bytes", "bytes",
+       "Records read from the bucket that are kept in memory, for the whole node.",
+       FIELD(object_storage.cache_bytes), 32 * kMiB, kTiB},
+  };
+}
+
 std::vector<Option> WatchRows() {
   return {
       {"metrics.per_partition", "true or false",
@@ -416,7 +481,7 @@ const std::vector<Option>& OptionTable() {
   static const std::vector<Option> table = [] {
     std::vector<Option> rows;
     for (auto* section : {NodeRows, ListenerRows, KafkaRows, TlsRows, SecurityRows, OidcRows,
-                          GroupsRows, RaftRows, StorageRows, WatchRows}) {
+                          GroupsRows, RaftRows, StorageRows, ObjectStorageRows, WatchRows}) {
       for (Option& row : section()) rows.push_back(std::move(row));
     }
     return rows;

@@ -60,14 +60,15 @@ WALLS = {
     "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/security/oidc/key_set.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc",
-                 "client/cli/login/pkce.cc"],
+                 "client/cli/login/pkce.cc", "storage/objects/s3_signer.cc"],
     "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/process/service_manager.cc"],
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],
-    "nlohmann/": ["base/oauth.cc", "client/", "server/"],
-    "curl/": ["base/http_client.cc"],
+    "nlohmann/": ["base/oauth.cc", "storage/objects/s3_documents.cc", "client/", "server/"],
+    "curl/": ["base/http_client.cc", "storage/objects/http_loop.cc"],
+    "pugixml": ["storage/objects/s3_documents.cc"],
     "cjose/": ["server/security/oidc/key_set.cc"],
     "zstd": [RECORD_BATCH], "lz4": [RECORD_BATCH], "snappy": [RECORD_BATCH], "zlib": [RECORD_BATCH, "client/producer/partitioner.cc"],
 }
@@ -91,7 +92,7 @@ CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
                 "base/exit_guard", "storage/data_folder", "base/post_window", "base/turn_clock", "base/workers",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
-                "storage/segments/direct_read_buffer"]
+                "storage/segments/direct_read_buffer", "storage/objects/http_loop.cc"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]
 # The files with positional messages, between nodes or in small files; tests/server/node/positional_messages_test.cc has the former.

@@ -1,0 +1,124 @@
+#include "storage/objects/s3_signer.h"
+
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include <array>
+#include <ctime>
+
+#include "base/base64.h"
+#include "base/check.h"
+
+namespace jangada::storage {
+namespace {
+
+struct Digest {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> bytes{};
+  unsigned size = 0;
+
+  std::string ToString() const { return {bytes.begin(), bytes.begin() + size}; }
+};
+
+std::string HmacSha256(std::string_view key, std::string_view text) {
+  Digest digest;
+  CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+             reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.bytes.data(),
+             &digest.size) != nullptr);
+  return digest.ToString();
+}
+
+std::string Sha256(std::string_view text) {
+  Digest digest;
+  CHECK(EVP_Digest(text.data(), text.size(), digest.bytes.data(), &digest.size, EVP_sha256(),
+                   nullptr) == 1);
+  return digest.ToString();
+}
+
+std::string Hex(std::string_view bytes, std::string_view digits = "0123456789abcdef") {
+  std::string text;
+  for (const char c : bytes) {
+    const auto byte = static_cast<unsigned char>(c);
+    text += {digits[byte >> 4], digits[byte & 15]};
+  }
+  return text;
+}
+
+std::string PercentEncoded(std::string_view text, std::string_view kept) {
+  std::string encoded;
+  for (const char c : text) {
+    const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+                          (c >= '0' && c <= '9') || kept.find(c) != std::string_view::npos;
+    encoded += is_plain ? std::string(1, c) : "%" + Hex({&c, 1}, "0123456789ABCDEF");
+  }
+  return encoded;
+}
+
+/// 20130524T000000Z
+std::string SigningTime(time_t unix_seconds) {
+  tm parts{};
+  gmtime_r(&unix_seconds, &parts);
+  std::array<char, 32> text{};
+  return {text.data(), strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts)};
+}
+
+}  // namespace
+
+std::map<std::string, std::string> SignedHeaders(SignableRequest request,
+                                                 const Credentials& credentials,
+                                                 const std::string& region, int64_t unix_seconds) {
+  const std::string time = SigningTime(unix_seconds);
+  const std::string day = time.substr(0, time.find('T'));
+  std::map<std::string, std::string> headers = std::move(request.headers);
+  headers["x-amz-date"] = time;
+  headers["x-amz-content-sha256"] = request.payload_hash;
+  if (!credentials.session_token.empty()) {
+    headers["x-amz-security-token"] = credentials.session_token;
+  }
+  std::string names;
+  std::string canonical = request.method + "\n" + request.path + "\n" + request.query + "\n";
+  for (const auto& [name, value] : headers) {
+    names += (names.empty() ? "" : ";") + name;
+    canonical += name + ":" + value + "\n";
+  }
+  canonical += "\n" + names + "\n" + request.payload_hash;
+
+  const std::string scope = day + "/" + region + "/s3/aws4_request";
+  std::string key = HmacSha256("AWS4" + credentials.secret_access_key, day);
+  for (const char* part : {region.c_str(), "s3", "aws4_request"}) key = HmacSha256(key, part);
+  const std::string signature =
+      HmacSha256(key, "AWS4-HMAC-SHA256\n" + time + "\n" + scope + "\n" + Hex(Sha256(canonical)));
+  headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + credentials.access_key_id + "/" +
+                             scope + ", SignedHeaders=" + names + ", Signature=" + Hex(signature);
+  return headers;
+}
+
+std::string EncodePath(std::string_view path) { return PercentEncoded(path, "-._~/"); }
+
+std::string EncodeQuery(const std::map<std::string, std::string>& parameters) {
+  std::string query;
+  for (const auto& [name, value] : parameters) {
+    query += (query.empty() ? "" : "&") + name + "=" + PercentEncoded(value, "-._~");
+  }
+  return query;
+}
+
+bool Md5::IsAvailable() {
+  Digest digest;
+  return EVP_Digest("", 0, digest.bytes.data(), &digest.size, EVP_md5(), nullptr) == 1;
+}
+
+Md5::Md5() : context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
+  CHECK(context_ != nullptr && EVP_DigestInit_ex(context_.get(), EVP_md5(), nullptr) == 1);
+}
+
+void Md5::Add(std::string_view bytes) {
+  CHECK(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1);
+}
+
+std::string Md5::Finish() {
+  Digest digest;
+  CHECK(EVP_DigestFinal_ex(context_.get(), digest.bytes.data(), &digest.size) == 1);
+  return Base64(digest.ToString());
+}
+
+}  // namespace jangada::storage
