@@ -16,6 +16,9 @@
 # The features of `oidc` run against Keycloak, which mvn fetches. It needs Java 21 or later, in JAVA_HOME, PATH or
 # /usr/lib/jvm, and is a skip without. oidc-login and oidc-console need what scripts/setup.sh --browser installs.
 #
+# The feature `object-storage` runs the S3 client's contract against MinIO and SeaweedFS, which micromamba fetches from
+# conda-forge. It is a skip without micromamba, and is left out when a CLIENT is named.
+#
 # The matrix is written when whole clients ran: a run of one client replaces that client's column only, and a skip
 # leaves it blank. kafka-tools also writes build/interop/kafka-tools.md: what Kafka's own tools were asked, and what they
 # printed.
@@ -27,6 +30,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 case " $* " in
   *" --help "* | *" -h "*) print_help; exit 0 ;;
   *" --list "*) ;;
-  *) [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server ;;
+  *) [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server s3_test ;;
 esac
 exec python3 "$ROOT/tests/interop/interop.py" "$@"

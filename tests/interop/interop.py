@@ -31,6 +31,7 @@ from tests.interop import keycloak
 from tests.interop import lost_answers
 from tests.interop import matrix
 from tests.interop import nearest_replica
+from tests.interop import object_storage
 from tests.interop import oidc
 from tests.interop import queues
 from tests.interop import read_committed
@@ -260,7 +261,7 @@ def parse(words):
     parser = argparse.ArgumentParser(prog="interop.sh", description="Stock Kafka clients against three nodes.")
     parser.add_argument("clients", nargs="*", metavar="CLIENT")
     parser.add_argument("--allow-skip", action="store_true")
-    parser.add_argument("--feature", action="append", choices=[*FEATURES, *oidc.OF_PEOPLE])
+    parser.add_argument("--feature", action="append", choices=[*FEATURES, *oidc.OF_PEOPLE, object_storage.FEATURE])
     parser.add_argument("--security", action="store_true")
     parser.add_argument("--no-matrix", action="store_true")
     parser.add_argument("--list", action="store_true")
@@ -287,16 +288,31 @@ def verdict(passed, failed, skipped, allow_skip):
     return 0 if passed and not failed and (allow_skip or not skipped) else 1
 
 
+def conclude(folder, columns, skipped, allow_skip):
+    """Writes results.json and the last line; the exit code."""
+    (folder / "results.json").write_text(json.dumps({"columns": columns, "skipped": skipped}, indent=1))
+    passed = sum(result == matrix.WORKS for column in columns.values() for result in column["results"].values())
+    failed = sum(result not in (matrix.WORKS, matrix.NOT_A_FEATURE)
+                 for column in columns.values() for result in column["results"].values())
+    harness.say(f"interop: {passed} passed, {failed} failed, {len(skipped)} clients skipped")
+    return verdict(passed, failed, len(skipped), allow_skip)
+
+
 def main(words):
     arguments = parse(words)
     if arguments.list:
         print("clients: ", " ".join(installers.CLIENTS))
-        print("features:", " ".join([*FEATURES, *oidc.OF_PEOPLE]))
+        print("features:", " ".join([*FEATURES, *oidc.OF_PEOPLE, object_storage.FEATURE]))
         return 0
     folder = ROOT / "build" / "interop"
     folder.mkdir(parents=True, exist_ok=True)
+    stores, skipped = {}, {}
+    if object_storage.FEATURE in (arguments.feature or []) or not (arguments.feature or arguments.clients):
+        stores, skipped = object_storage.play()
+    if set(arguments.feature or []) == {object_storage.FEATURE}:  # it needs neither clients nor nodes
+        return conclude(folder, stores, skipped, arguments.allow_skip)
     features = [name for name in FEATURES if not arguments.feature or name in arguments.feature]
-    skipped, columns, workers, bearers, others = {}, {}, {}, {}, {}
+    columns, workers, bearers, others = {}, {}, {}, stores
     with tempfile.TemporaryDirectory(prefix="jangada-interop-") as scratch, \
             harness.Cluster() as cluster, secured.Stage() as closed_stage:
         transcript = pathlib.Path(scratch) / "transcript.txt"
@@ -332,12 +348,7 @@ def main(words):
         if written:
             transcripts.write(folder / "kafka-tools.md", written)
     columns |= others  # which are no Kafka clients, and so not in the matrix
-    (folder / "results.json").write_text(json.dumps({"columns": columns, "skipped": skipped}, indent=1))
-    passed = sum(result == matrix.WORKS for column in columns.values() for result in column["results"].values())
-    failed = sum(result not in (matrix.WORKS, matrix.NOT_A_FEATURE)
-                 for column in columns.values() for result in column["results"].values())
-    harness.say(f"interop: {passed} passed, {failed} failed, {len(skipped)} clients skipped")
-    return verdict(passed, failed, len(skipped), arguments.allow_skip)
+    return conclude(folder, columns, skipped, arguments.allow_skip)
 
 
 if __name__ == "__main__":

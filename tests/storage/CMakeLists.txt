@@ -26,6 +26,13 @@ jangada_test(segments_test SOURCES segments/direct_read_buffer_test.cc segments/
 jangada_test(rocks_space_test SOURCES rocks/erasure_test.cc rocks/rewrite_test.cc rocks/tidying_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(store_crash_loop_test SOURCES rocks/store_crash_loop_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 
+# It starts the stand-in for S3, which is Python. scripts/interop.sh runs its tests S3Server* against real servers.
+jangada_test(s3_test
+  SOURCES objects/object_store_contract_test.cc objects/s3_credentials_test.cc objects/s3_faults_test.cc objects/s3_parts_test.cc
+    objects/s3_server_test.cc objects/s3_under_test.cc
+  LIBS jangada_s3 nlohmann_json::nlohmann_json TIMEOUT 300)
+target_compile_definitions(s3_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+
 # Once more in format 1, which a cluster writes until its upgrade is finalized.
 foreach(test log_store_contract rocks_crash rocks_damage rocks_version_check read_errors)
   add_test(NAME ${test}_format1_test COMMAND ${test}_test --gtest_filter=-*/Mem.*:*OnceItRefuses*:*NoLongerAnswers
