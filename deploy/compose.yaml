@@ -1,6 +1,7 @@
 # Three nodes and the console on one machine, open to whoever reaches them. docs/install.md has the details.
 #
 #   export JANGADA_CONSOLE_PASSWORD=...    # 12 characters or more; without it there is no console
+#   export JANGADA_BUCKET_URL=s3://...     # optional, with the other JANGADA_BUCKET_ variables below
 #   docker compose up --build --wait       # in the root of the checkout
 #
 #             from the host             from a container in this network
@@ -14,13 +15,19 @@ x-options: &options
   JANGADA_SET_CLUSTER_SEED_NODES: 1@jangada-1:6092,2@jangada-2:6092,3@jangada-3:6092
   JANGADA_SET_CONSOLE_PASSWORD_FILE: ${JANGADA_CONSOLE_PASSWORD:+/run/secrets/console-password}
   JANGADA_SET_STATUS_EXTERNAL_LISTENERS: HOST;http  # the nodes do not reach the host's loopback
+  JANGADA_SET_OBJECT_STORAGE_URL: ${JANGADA_BUCKET_URL:-}
+  JANGADA_SET_OBJECT_STORAGE_ENDPOINT: ${JANGADA_BUCKET_ENDPOINT:-}
+  JANGADA_SET_OBJECT_STORAGE_REGION: ${JANGADA_BUCKET_REGION:-}
+  JANGADA_SET_OBJECT_STORAGE_CREDENTIALS_FILE: ${JANGADA_BUCKET_URL:+/run/secrets/bucket-credentials}
 
 x-node: &node
   image: ${JANGADA_IMAGE:-localhost/jangada:0.3.0}
   restart: unless-stopped
   stop_grace_period: 60s
   cap_drop: [ALL]
-  configs: [{source: console-password, target: /run/secrets/console-password}]
+  configs:
+    - {source: console-password, target: /run/secrets/console-password}
+    - {source: bucket-credentials, target: /run/secrets/bucket-credentials}
   healthcheck:
     test: [CMD, /usr/bin/jangada-server, --config, /etc/jangada/jangada.yaml, --check-ready]
     interval: 5s
@@ -74,3 +81,8 @@ volumes:
 configs:
   console-password:
     content: ${JANGADA_CONSOLE_PASSWORD:-unused}
+  bucket-credentials:
+    content: |
+      [default]
+      aws_access_key_id = ${JANGADA_BUCKET_ACCESS_KEY_ID:-}
+      aws_secret_access_key = ${JANGADA_BUCKET_SECRET_ACCESS_KEY:-}

@@ -61,6 +61,18 @@ oidc:
     audience: jangada  # that a pod names when it mounts a token
     prefix: "k8s:"
 
+# A bucket for the continuous backup and for tiered topics. Its other options go under `config`.
+objectStorage:
+  url: ""  # s3://BUCKET[/PREFIX]
+  endpoint: ""  # https://HOST[:PORT]; by default Amazon S3
+  region: ""
+  ca: {}  # a file as under `oidc` with the authorities of the server's certificate, key `ca.crt`; by default the system's
+  # Choose one of these two, or give the nodes credentials by extraEnv or config.
+  credentials: {}  # {secret: NAME} with a file in the format of AWS's credentials, key `credentials`
+  webIdentity:  # the nodes exchange a token of their service account for credentials
+    roleArn: ""
+    audience: sts.amazonaws.com
+
 # A new pod joins, and a pod with an empty volume is refilled, without a command.
 admitNewNodes: true
 replaceLostDisks: true

@@ -9,8 +9,9 @@ import urllib.request
 from tests.deploy import support
 from tests.deploy.clients import Clients, logs_on_failure
 from tests.deploy.container import Container, Spec, image, new_volume
-from tests.deploy.network import network
+from tests.deploy.network import GATEWAY, network
 from tests.deploy.support import wait_for
+from tests.fixture.s3_stand_in import StandIn
 
 DATA = "/var/lib/jangada"
 PASSWORD = "a password of the test"
@@ -74,7 +75,11 @@ class ComposeTest(unittest.TestCase):
             urllib.request.urlopen(f"http://{self.running['jangada-1'].address}:8092/", timeout=60)
 
     def test_three_nodes_serve_their_network_and_the_host_and_restart_with_new_addresses(self) -> None:
-        project = support.render_compose(PASSWORD)
+        network()
+        bucket = self.enterContext(StandIn(GATEWAY))
+        project = support.render_compose(
+            PASSWORD, JANGADA_BUCKET_URL=f"s3://{bucket.name}/compose", JANGADA_BUCKET_ENDPOINT=bucket.endpoint,
+            JANGADA_BUCKET_ACCESS_KEY_ID=bucket.access_key, JANGADA_BUCKET_SECRET_ACCESS_KEY=bucket.secret_key)
         services = project["services"]
         for name in services:
             self.up(name, project)
@@ -85,6 +90,7 @@ class ComposeTest(unittest.TestCase):
         host.jangada("topic", "create", "events", "--partitions", 3)
         inside.check_both_apis("events", "inside")
         host.check_both_apis("events", "host")
+        wait_for(lambda: any("/tails/" in key for key in bucket.objects("compose/")), "the nodes upload")
 
         with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
             urllib.request.urlopen("http://127.0.0.1:8092/", timeout=60)

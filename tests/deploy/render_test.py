@@ -24,6 +24,10 @@ def with_oidc(**changes: object) -> dict:
     return {**EVERYTHING, "oidc": support.OIDC | changes}
 
 
+def with_bucket(**changes: object) -> dict:
+    return {**OPEN, "objectStorage": support.BUCKET | changes}
+
+
 class RenderTest(unittest.TestCase):
     def test_the_chart_passes_helm_lint(self) -> None:
         for values in [{}, *VARIANTS]:
@@ -56,6 +60,14 @@ class RenderTest(unittest.TestCase):
                 ({**OPEN, "image": {"digest": "abc"}}, "digest"),
                 ({**OPEN, "extraEnv": [{"name": "JANGADA_SET_NODE_ID", "value": "1"}]}, "sets node.id itself"),
                 ({**OPEN, "extraEnv": [{"name": "JANGADA_SET_TLS_MODE", "value": "off"}]}, "set it in config"),
+                ({**OPEN, "objectStorage": {"credentials": {"secret": "keys"}}}, "needs objectStorage.url"),
+                (with_bucket(url="https://s3.example.com/backups"), "as s3://BUCKET"),
+                (with_bucket(url="s3://id:key@backups"), "as s3://BUCKET"),
+                (with_bucket(endpoint="https://id:key@s3.example.com"), "without a path or a password"),
+                (with_bucket(credentials={"secret": "keys"}), "not both"),
+                (with_bucket(credentials={"configMap": "keys"}), "configMap"),
+                (with_bucket() | {"config": {"object_storage.region": "a"}}, "sets object_storage.region"),
+                (with_bucket() | {"extraEnv": [{"name": "AWS_ACCESS_KEY_ID", "value": "a"}]}, "take the place of"),
                 ({**OPEN, "networkPolicy": {"clients": [{"matchLabels": {}}]}}, "matchLabels"),
                 ({**OPEN, "prometheusRule": {"enabled": True}}, "serviceMonitor.enabled=true"),
                 ({**EVERYTHING, "prometheusRule": {"enabled": True, "disabled": ["Typo"]}}, "no alert Typo"),
@@ -101,6 +113,20 @@ class RenderTest(unittest.TestCase):
             services = support.render_compose(file=file)["services"].values()
             self.assertEqual([service["build"] for service in services if "build" in service],
                              [{"context": str(ROOT), "dockerfile": "Dockerfile"}])
+
+    def test_the_compose_file_gives_a_bucket_s_keys_in_a_file_and_has_no_bucket_by_default(self) -> None:
+        for service in support.render_compose()["services"].values():
+            values = {value for name, value in service["environment"].items() if "OBJECT_STORAGE" in name}
+            self.assertEqual(values, {""})
+        project = support.render_compose(JANGADA_BUCKET_URL="s3://backups", JANGADA_BUCKET_ACCESS_KEY_ID="id",
+                                         JANGADA_BUCKET_SECRET_ACCESS_KEY="se/cret")
+        for service in project["services"].values():
+            variables = service["environment"]
+            self.assertEqual(variables["JANGADA_SET_OBJECT_STORAGE_URL"], "s3://backups")
+            self.assertNotIn("se/cret", json.dumps(variables))
+            files = {one["target"]: project["configs"][one["source"]]["content"] for one in service["configs"]}
+            self.assertEqual(files[variables["JANGADA_SET_OBJECT_STORAGE_CREDENTIALS_FILE"]],
+                             "[default]\naws_access_key_id = id\naws_secret_access_key = se/cret\n")
 
     def test_chart_and_compose_file_name_this_version(self) -> None:
         version = re.search(r"project\(jangada VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text())[1]

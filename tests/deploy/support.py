@@ -50,8 +50,14 @@ OIDC: dict[str, Any] = {
                      "groupsClaim": "", "keys": {"configMap": "partner"}}],
     "serviceAccounts": {"enabled": True},
 }
+BUCKET: dict[str, Any] = {
+    "url": "s3://backups/logs", "endpoint": "https://s3.example.com:9000", "region": "eu-west-1",
+    "ca": {"configMap": "company", "key": "root.pem"},
+    "webIdentity": {"roleArn": "arn:aws:iam::123456789012:role/logs"},
+}
 EVERYTHING = RELEASED_VALUES | {
     "oidc": OIDC,
+    "objectStorage": BUCKET,
     "image": {"pullSecrets": ["registry"], "digest": DIGEST},
     "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}, "clientCertificateSecret": "scraper"},
     "prometheusRule": {"enabled": True, "labels": {"release": "prometheus"}},
@@ -100,7 +106,7 @@ def render(values: dict[str, Any] | str, release: str = RELEASE, *flags: str,
     return {(one["kind"], one["metadata"]["name"]): one for one in yaml.safe_load_all(text) if one}
 
 
-def render_compose(password: str | None = None, file: str = "compose.yaml") -> Manifest:
-    variables = {} if password is None else {"JANGADA_CONSOLE_PASSWORD": password}
+def render_compose(password: str | None = None, file: str = "compose.yaml", **variables: str) -> Manifest:
+    variables |= {} if password is None else {"JANGADA_CONSOLE_PASSWORD": password}
     text = run("docker-compose", "--file", ROOT / file, "config", "--format=json", env={**os.environ, **variables})
     return dict(json.loads(text))

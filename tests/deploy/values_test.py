@@ -36,6 +36,31 @@ class ValuesTest(unittest.TestCase):
             now["StatefulSet", "jangada"]["metadata"].pop("annotations", None)
             self.assertEqual(now, render(values, chart=support.RELEASED_CHART))
 
+    def test_a_bucket_gets_its_keys_from_a_secret_or_from_the_service_account(self) -> None:
+        def mounted(objects: Objects) -> dict[str, Manifest]:
+            """The source of each file of the bucket's volume, by its path in the container."""
+            (mount,) = (one for one in pod(objects)["containers"][0]["volumeMounts"] if one["name"] == "bucket")
+            (volume,) = (one for one in pod(objects)["volumes"] if one["name"] == "bucket")
+            return {f"{mount['mountPath']}/{item['path']}": {kind: body.get("name") or body["audience"],
+                                                             "key": item.get("key")}
+                    for source in volume["projected"]["sources"] for kind, body in source.items()
+                    for item in body.get("items", [body])}
+
+        objects = render({**OPEN, "objectStorage": {"url": "s3://backups", "credentials": {"secret": "keys"}}})
+        self.assertEqual(mounted(objects), {
+            options(objects)["object_storage.credentials_file"]: {"secret": "keys", "key": "credentials"}})
+        self.assertNotIn("AWS_", json.dumps(pod(objects)))
+
+        objects = render({**OPEN, "objectStorage": support.BUCKET, "config": {"object_storage.interval_ms": 1000}})
+        variables = {one["name"]: one.get("value") for one in pod(objects)["containers"][0]["env"]}
+        self.assertEqual(variables["AWS_ROLE_ARN"], support.BUCKET["webIdentity"]["roleArn"])
+        self.assertEqual(mounted(objects), {
+            options(objects)["object_storage.ca_file"]: {"configMap": "company", "key": "root.pem"},
+            variables["AWS_WEB_IDENTITY_TOKEN_FILE"]: {"serviceAccountToken": "sts.amazonaws.com", "key": None}})
+        for name, value in {"interval_ms": 1000, **support.BUCKET}.items():
+            if not isinstance(value, dict):
+                self.assertEqual(options(objects)[f"object_storage.{name}"], value)
+
     def test_off_turns_tls_off_for_the_server_the_probes_and_the_monitor(self) -> None:
         for config, key in [("{tls.http_mode: off}", "tls.http_mode"), ("{tls: {http_mode: 'OFF'}}", "tls.http_mode"),
                             ("{tls.mode: off}", "tls.mode")]:

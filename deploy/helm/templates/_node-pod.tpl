@@ -20,6 +20,7 @@
 {{- $ports := include "jangada.ports" . | fromYaml -}}
 {{- $options := include "jangada.options" . | fromYaml -}}
 {{- $oidcFiles := (include "jangada.oidc" . | fromYaml).sources -}}
+{{- $bucket := include "jangada.objectStorage" . | fromYaml -}}
 {{- $scheme := include "jangada.usesTls" (list . "http") | empty | ternary "HTTP" "HTTPS" -}}
 {{- /* The kubelet has no certificate to show, so the server's own check asks then. */ -}}
 {{- $byCommand := eq (get $options "tls.http_client_certificates" | toString | trim | lower) "required" -}}
@@ -94,6 +95,9 @@ spec:
         {{- if .Values.external.type }}
         - {name: JANGADA_SET_KAFKA_LISTENERS_FILE, value: /etc/jangada/$(POD_NAME).listeners}
         {{- end }}
+        {{- range $bucket.env }}
+        - {{ toJson . }}
+        {{- end }}
         # These are for `jangada` under `kubectl exec`.
         - {name: JANGADA_BOOTSTRAP, value: "{{ $host }}:{{ $ports.grpc }}"}
         {{- if include "jangada.usesTls" (list . "grpc") }}
@@ -145,6 +149,9 @@ spec:
         {{- if $oidcFiles }}
         - {name: oidc, mountPath: /etc/jangada-oidc, readOnly: true}
         {{- end }}
+        {{- if $bucket.sources }}
+        - {name: bucket, mountPath: /etc/jangada-bucket, readOnly: true}
+        {{- end }}
         {{- if .Values.rack.lookupImage }}
         - {name: zone, mountPath: /run/jangada, readOnly: true}
         {{- end }}
@@ -161,6 +168,13 @@ spec:
     {{- end }}
     {{- with $oidcFiles }}
     - name: oidc
+      projected:
+        defaultMode: 288
+        sources:
+          {{- toYaml . | nindent 10 }}
+    {{- end }}
+    {{- with $bucket.sources }}
+    - name: bucket
       projected:
         defaultMode: 288
         sources:

@@ -69,6 +69,9 @@
 {{- range $key, $value := (include "jangada.oidc" . | fromYaml).options -}}
 {{- $_ := set $options $key $value -}}
 {{- end -}}
+{{- range $key, $value := (include "jangada.objectStorage" . | fromYaml).options -}}
+{{- $_ := set $options $key $value -}}
+{{- end -}}
 {{- range $key, $value := include "jangada.config" . | fromYaml -}}
 {{- $_ := set $options $key $value -}}
 {{- end -}}

@@ -42,3 +42,4 @@
 {{- fail "The rules of prometheusRule ask for the labels that the chart's ServiceMonitor gives: set serviceMonitor.enabled=true." -}}
 {{- end -}}
 {{- include "jangada.checkOidc" . -}}
+{{- include "jangada.checkObjectStorage" . -}}
