@@ -1,4 +1,4 @@
-"""The contract of ObjectStore, and the errors for wrong options, against real S3 servers: the tests S3Server* of s3_test."""
+"""ObjectStore's contract, and the errors for wrong options, against real servers: the tests S3Server* of s3_test."""
 
 import json
 import os
@@ -9,8 +9,7 @@ from tests.fixture import harness, real_s3
 from tests.interop import matrix
 
 FEATURE = "object-storage"
-# SeaweedFS takes any region, and creates a missing bucket for an administrator's upload.
-LEFT_OUT = {"SeaweedFS": ["*AWrongRegion*"]}
+LEFT_OUT = {"SeaweedFS": ["*AWrongRegion*"]}  # it takes any region
 
 
 def play_server(server: type[real_s3.RealS3]) -> str:

@@ -70,6 +70,15 @@ TEST_F(S3Faults, BytesThatChangeOrEndOnTheirWayAreSentAgain) {
   EXPECT_EQ(bucket_.store().counters().failures, 3U);
 }
 
+TEST_F(S3Faults, ALargeUploadBeginsAgainAtItsFirstByte) {
+  const std::string first(1 << 20, 'a');
+  const std::string second(1 << 20, 'b');
+  server_.FailNext("failure");
+  server_.FailNext("reset", 2);  // libcurl repeats one by itself, since the connection was reused
+  ASSERT_EQ(Told(bucket_.Put({"k", {Bytes(first), Bytes(second)}})), "ok");
+  EXPECT_TRUE(bucket_.Read({"k"}) == first + second);
+}
+
 TEST_F(S3Faults, AConditionalPutWhoseAnswerIsLostFindsItsOwnObject) {
   server_.FailNext("lost_answer");
   EXPECT_THAT(Told(bucket_.Put({"k", {Bytes("v")}, true})), StartsWith("ALREADY_EXISTS"));

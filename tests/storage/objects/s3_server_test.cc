@@ -51,11 +51,10 @@ TEST(S3Server, AWrongBucketIsNamedAndIsNoMissingKey) {
   S3Options options = ServerOptions();
   options.url = "s3://no-such-bucket";
   S3UnderTest bucket(options);
-  const auto names_url = AllOf(StartsWith("INVALID_ARGUMENT"), HasSubstr("no-such-bucket"),
-                               HasSubstr("object_storage.url"));
-  EXPECT_THAT(Told(bucket.Get({"k"})), names_url);
-  EXPECT_THAT(Told(bucket.List({})), names_url);
-  EXPECT_THAT(Told(bucket.Probe("k")), names_url);
+  const auto names_url = AllOf(HasSubstr("no-such-bucket"), HasSubstr("object_storage.url"));
+  EXPECT_THAT(Told(bucket.Get({"k"})), AllOf(StartsWith("INVALID_ARGUMENT"), names_url));
+  EXPECT_THAT(Told(bucket.List({})), AllOf(StartsWith("INVALID_ARGUMENT"), names_url));
+  EXPECT_THAT(Told(bucket.Probe("k")), names_url);  // SeaweedFS denies the upload
 }
 
 TEST(S3Server, WrongKeysAreNamedAndNotShown) {
