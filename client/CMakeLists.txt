@@ -1,7 +1,7 @@
 # What speaks gRPC or Protobuf is compiled by itself, with its heavy headers ready.
 add_library(jangada_client_grpc OBJECT
-  admin/auth.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/queues.cc admin/quotas.cc
-  admin/recovery.cc admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
+  admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/queues.cc
+  admin/quotas.cc admin/recovery.cc admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
   consumer/group_member.cc consumer/join_stream.cc queues/receive_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc
   rpc/fork_guard.cc transactions/transaction_wire.cc wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc
   wire/wire.cc)
@@ -71,7 +71,11 @@ add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/
   cli/commands/queue_command.cc cli/commands/queue_order_command.cc cli/commands/queue_waiting.cc cli/output/queue_report.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
 jangada_cold(jangada_cli_status jangada_grpc_headers)
-target_link_libraries(jangada_cli PRIVATE jangada_cli_records jangada_cli_status jangada_diagnosis)
+add_library(jangada_cli_backup OBJECT cli/backup/backup_report.cc cli/backup/backup_wait.cc cli/backup/plan_file.cc
+  cli/backup/plan_report.cc cli/commands/bucket_command.cc cli/commands/restore_command.cc)
+target_link_libraries(jangada_cli_backup PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
+jangada_cold(jangada_cli_backup jangada_grpc_headers)
+target_link_libraries(jangada_cli PRIVATE jangada_cli_backup jangada_cli_records jangada_cli_status jangada_diagnosis)
 jangada_library(jangada_cli_cert COLD
   SOURCES cli/cert/authority.cc cli/commands/cert_command.cc cli/cert/folder.cc
   PUBLIC jangada_cli jangada_x509

@@ -31,8 +31,9 @@ int main(int argc, char** argv) {
                    jangada::client::UserCommands(),      jangada::client::AclCommands(),
                    jangada::client::QuotaCommands(),     jangada::client::LogLevelRow(),
                    jangada::client::WaitRow(),           jangada::client::RecoverRow(),
-                   jangada::client::BenchCommands(),     jangada::client::CertCommands(),
-                   jangada::client::ProfileCommands(),   jangada::client::LoginRow(),
-                   jangada::client::LogoutRow(),         jangada::client::WhoAmIRow()}};
+                   jangada::client::BucketCommands(),    jangada::client::BenchCommands(),
+                   jangada::client::CertCommands(),      jangada::client::ProfileCommands(),
+                   jangada::client::LoginRow(),          jangada::client::LogoutRow(),
+                   jangada::client::WhoAmIRow()}};
   return jangada::client::RunCommandLine(std::move(jangada), {argv + 1, argv + argc});
 }

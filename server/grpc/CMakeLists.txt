@@ -21,7 +21,7 @@ jangada_library(jangada_grpc
     queues/leader_service.cc queues/record_feed.cc
     transactions/transaction_convert.cc transactions/transaction_list.cc transactions/transaction_service.cc
     admin/admin_service.cc admin/cluster_config_service.cc admin/describe_partitions.cc admin/maintenance_service.cc
-    admin/await_followers.cc admin/compact_topic.cc admin/quota_service.cc
+    admin/await_followers.cc admin/backup_service.cc admin/compact_topic.cc admin/quota_service.cc
     admin/listener_checks.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc
   PUBLIC jangada_base jangada_reports
   PRIVATE jangada_grpc_wire jangada_workers jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster

@@ -189,6 +189,7 @@ GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
   if (options.trash_admin != nullptr) AddTrashService(router);
   if (options.maintenance != nullptr) AddMaintenanceService(router);
   if (options.recovery != nullptr) AddRecoveryService(router);
+  if (options.backup_admin != nullptr) AddBackupService(router);
   if (options.reporter != nullptr) {
     AddStatusService(router, impl_->shared, [this] { return impl_->Watched(); });
   }

@@ -28,6 +28,7 @@ namespace security {
 class Security;
 }
 
+class BackupAdmin;
 class Broker;
 class ConfigAdmin;
 class ConnectionTable;
@@ -65,7 +66,8 @@ struct GrpcServerOptions {
   std::vector<NodeOption> config;  // in the order in which they are described
   /// Outlives the server; without it there is no service Recovery.
   Recovery* recovery = nullptr;
-  /// The same for the services ClusterConfig and Trash.
+  /// The same for the services Backup, ClusterConfig and Trash.
+  BackupAdmin* backup_admin = nullptr;
   ConfigAdmin* config_admin = nullptr;
   TrashAdmin* trash_admin = nullptr;
   /// Outlives the server; without it there is no service Maintenance.

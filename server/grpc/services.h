@@ -20,6 +20,7 @@ void AddTransactionService(Router& router);
 // REQUIRES: the part of GrpcServerOptions that the service calls is not null.
 void AddAuthService(Router& router);
 void AddSecurityService(Router& router);
+void AddBackupService(Router& router);
 void AddClusterConfigService(Router& router);
 void AddTrashService(Router& router);
 void AddMaintenanceService(Router& router);

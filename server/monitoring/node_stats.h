@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "server/cluster/scrub_state.h"
 #include "server/grpc/grpc_stats.h"
 #include "server/kafka/kafka_stats.h"
+#include "server/monitoring/backup_families.h"
 #include "server/monitoring/http_server.h"
 #include "server/monitoring/process_stats.h"
 #include "server/net/tls_stats.h"
@@ -64,6 +66,7 @@ struct NodeStats {
   ScrubState scrub;
   int64_t erased_before_ms = 0;
   int64_t damaged_store_bytes = 0;
+  std::optional<BackupStats> backup;  // none: the node has no bucket
   std::vector<ShardSample> shards;
   int64_t longest_shard_turn_us = 0;  // see TurnClock
   int64_t longest_grpc_turn_us = 0;

@@ -12,6 +12,7 @@
 #include "server/monitoring/families.h"
 #include "server/net/listener_probe.h"
 #include "server/net/tls_context.h"
+#include "server/node/adapters/backup_stats.h"
 #include "server/security/security.h"
 
 namespace jangada::server {
@@ -352,6 +353,7 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   for (const storage::DamagedStore& store : context_.store.damaged_stores()) {
     stats.damaged_store_bytes += store.bytes;
   }
+  stats.backup = BackupStatsOf(context_.services.backup(), thread_.WallNowMs());
   stats.transport = context_.transport.stats();
   stats.grpc = context_.grpc.stats();
   stats.names_groups = stats.per_partition || MayNameGroups(config);

@@ -188,11 +188,12 @@ std::string FreeOf(const NodeView& node) {
 }
 
 Command ClusterCommands() {
-  return {.name = "cluster",
-          .about = "The cluster: its health, its nodes and their options, leaders, upgrades",
-          .examples = {{"Check the cluster's health", "jangada cluster status"}},
-          .commands = {StatusRow(), NodesRow(), LeadersRow(), BalanceRow(), ConfigRow(),
-                       FinalizeUpgradeRow()}};
+  return {
+      .name = "cluster",
+      .about = "The cluster: its health, its nodes and their options, leaders, upgrades, restore",
+      .examples = {{"Check the cluster's health", "jangada cluster status"}},
+      .commands = {StatusRow(), NodesRow(), LeadersRow(), BalanceRow(), ConfigRow(),
+                   FinalizeUpgradeRow(), RestoreRow()}};
 }
 
 }  // namespace jangada::client

@@ -30,6 +30,8 @@ Command LoginRow();
 Command LogoutRow();
 Command WhoAmIRow();
 Command RecoverRow();
+Command BucketCommands();
+Command RestoreRow();
 Command BenchCommands();
 Command ProfileCommands();
 

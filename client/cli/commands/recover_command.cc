@@ -341,7 +341,7 @@ Command RecoverRow() {
                    {"The only replica of a partition is gone",
                     "jangada recover --give-up events/3 --save plan.json"}},
       .json = kRecoverShape,
-      .also = {"rescue", "repair", "restore", "force", "salvage"},
+      .also = {"rescue", "repair", "force", "salvage"},
       .run = [options](const Context& context) {
         return options->apply.empty() ? PlanRecovery(context, *options) : Apply(context, *options);
       }};

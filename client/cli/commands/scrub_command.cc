@@ -21,7 +21,6 @@ namespace {
 constexpr int64_t kLookAtScrubEveryUs = 100'000;
 /// Repairs that make no progress for so long wait for a node that is down.
 constexpr int64_t kScrubRepairPatienceUs = 5'000'000;
-constexpr int64_t kScrubBarWidth = 30;
 
 struct NodeScrub {
   NodeView node;
@@ -59,11 +58,7 @@ std::string ProgressLine(const std::vector<NodeScrub>& scrubs) {
     total += scrub.state.total_bytes;
     damaged += scrub.state.damaged_entries;
   }
-  std::string bar(std::clamp<int64_t>(kScrubBarWidth * checked / std::max<int64_t>(total, 1), 0,
-                                      kScrubBarWidth),
-                  '#');
-  bar.resize(kScrubBarWidth, '.');
-  return "[" + bar + "] " + BytesText(checked) + " of " + BytesText(total) + ", " +
+  return ProgressBar(checked, total) + " " + BytesText(checked) + " of " + BytesText(total) + ", " +
          std::to_string(damaged) + " damaged";
 }
 

@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/printable.h"
+#include "client/cli/backup/backup_report.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/table.h"
@@ -21,13 +22,15 @@ Table::Cell LabelOf(const v1::Cause& cause) {
   }
 }
 
-std::string AsText(const v1::GetStatusResponse& status, bool color) {
+std::string AsText(const InquiredStatus& inquired, bool color) {
+  const v1::GetStatusResponse& status = inquired.causes;
   std::string text;
   for (const v1::Cause& cause : status.causes()) {
     const Table::Cell label = LabelOf(cause);
     text += (color ? Colored(label.text, label.tone) : label.text) + ": " +
             Printable(cause.text()) + "\n";
   }
+  if (inquired.backup) text += "backup: " + BackupLine(*inquired.backup) + "\n";
   const bool green = color && status.healthy();
   return text + (green ? Colored(status.summary(), Tone::kGood) : status.summary()) + "\n";
 }
@@ -44,7 +47,8 @@ Json AsJson(const v1::Cause& cause) {
           {"partitions", cause.partitions()}};
 }
 
-std::string AsJson(const v1::GetStatusResponse& status) {
+std::string AsJson(const InquiredStatus& inquired) {
+  const v1::GetStatusResponse& status = inquired.causes;
   const auto node_or_null = [](int32_t node) { return node == 0 ? Json() : Json(node); };
   Json document{{"healthy", status.healthy()},
                 {"summary", status.summary()},
@@ -71,13 +75,15 @@ std::string AsJson(const v1::GetStatusResponse& status) {
         {"read_only", counts.read_only()}, {"short_of_replicas", counts.short_of_replicas()},
         {"at_risk", counts.at_risk()},     {"moving", counts.moving()}};
   }
+  if (inquired.backup) document["backup"] = BackupSummaryJson(*inquired.backup);
   return document.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 Status ShowCauses(const Context& context) {
-  TRY_ASSIGN(const v1::GetStatusResponse status, InquireStatus(context.client, context.timeout_ms));
-  TRY(context.output.Print(context.output.json ? AsJson(status)
-                                               : AsText(status, context.output.color)));
+  TRY_ASSIGN(const InquiredStatus inquired, InquireStatus(context.client, context.timeout_ms));
+  const v1::GetStatusResponse& status = inquired.causes;
+  TRY(context.output.Print(context.output.json ? AsJson(inquired)
+                                               : AsText(inquired, context.output.color)));
   if (status.causes().empty() || status.causes(0).severity() != v1::Cause::CRITICAL) return {};
   if (status.answered_by() != 0) return Error{ErrorCode::kUnavailable, status.causes(0).what()};
   return Error{ErrorCode::kUnavailable,
@@ -93,7 +99,8 @@ Command CausesRow() {
           .more =
               "The worst cause comes first and a summary last. critical: clients are refused, and "
               "the exit code is 4. warning: clients are served, with less safety or speed. notice: "
-              "the cluster is healthy. Times are local. `jangada cluster status` lists every node "
+              "the cluster is healthy. Times are local. A cluster with a bucket has a line on its "
+              "backup. `jangada cluster status` lists every node "
               "and every partition in trouble.",
           .examples = {{"The first check in an incident", "jangada status"}},
           .json = R"({"healthy": "boolean", "summary": "string",
@@ -105,7 +112,10 @@ Command CausesRow() {
             "scrubbed_at_ms": "integer|null", "erased_before_ms": "integer|null",
             "repaired_entries": "integer"}],
  "partitions?": {"total": "integer", "without_leader": "integer", "read_only": "integer",
-                 "short_of_replicas": "integer", "at_risk": "integer", "moving": "integer"}})",
+                 "short_of_replicas": "integer", "at_risk": "integer", "moving": "integer"},
+ "backup?": {"state": "string", "url": "string|null", "complete_ms": "integer|null",
+             "age_ms": "integer|null", "partitions": "integer", "incomplete_partitions": "integer",
+             "bucket_bytes": "integer", "pending_bytes": "integer", "missed_records": "integer"}})",
           .also = {"health", "doctor", "diagnose"},
           .run = ShowCauses};
 }

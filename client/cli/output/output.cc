@@ -3,6 +3,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -62,6 +63,14 @@ int64_t WallNowUs() {
   using std::chrono::system_clock;
   const auto now = system_clock::now().time_since_epoch();
   return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
+}
+
+std::string ProgressBar(int64_t done, int64_t total) {
+  constexpr int64_t kBarWidth = 30;
+  std::string bar(std::clamp<int64_t>(kBarWidth * done / std::max<int64_t>(total, 1), 0, kBarWidth),
+                  '#');
+  bar.resize(kBarWidth, '.');
+  return "[" + bar + "]";
 }
 
 bool Progress::Due() const { return shown_ && NowUs() >= next_us_; }

@@ -35,6 +35,9 @@ int64_t NowUs();
 /// Microseconds since 1970.
 int64_t WallNowUs();
 
+/// "[#####.........]"
+std::string ProgressBar(int64_t done, int64_t total);
+
 /// One line on stderr that is written over and over, and is gone when the Progress is.
 class Progress {
  public:

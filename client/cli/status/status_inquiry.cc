@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
+#include <future>
 #include <map>
 #include <set>
 #include <thread>
@@ -89,15 +90,18 @@ class Inquiry {
         end_us_(NowUs() + timeout_ms * 1000),
         channels_(channels) {}
 
-  Result<v1::GetStatusResponse> Run(const std::vector<std::string>& bootstrap) {
+  Result<InquiredStatus> Run(const std::vector<std::string>& bootstrap) {
     AskAll({bootstrap.begin(), bootstrap.end()});
     if (best_.empty()) {
       for (const auto& [address, refusal] : refusals_) TRY(refusal);
       std::map<std::string, v1::Reach> reaches;
       for (const auto& [address, probe] : probes_) reaches[address] = probe.caller_reach;
-      return diagnosis::DiagnoseSilence(reaches, WallNowUs() / 1000);
+      return InquiredStatus{.causes = diagnosis::DiagnoseSilence(reaches, WallNowUs() / 1000)};
     }
     cluster_id_ = view().cluster_id();
+    // Beside the other questions, since each of them may wait for a node that hangs.
+    auto backup =
+        std::async(std::launch::async, [this, address = best_] { return AskBackup(address); });
     std::set<std::string> others;
     for (const v1::NodeReport::Member& member : view().members()) {
       if (!ProbeOf(member).report) others.insert(member.grpc_address());
@@ -105,7 +109,7 @@ class Inquiry {
     AskAll(others);
     v1::GetStatusResponse status = Diagnose();
     AddSecondCluster(status);
-    return status;
+    return InquiredStatus{.causes = std::move(status), .backup = backup.get()};
   }
 
  private:
@@ -145,6 +149,14 @@ class Inquiry {
     if (!turned_away) return {.caller_reach = diagnosis::ReachOfFailure(failure.error.message)};
     *refusal = failure.error;
     return {.caller_reach = v1::REACH_ANSWERED};
+  }
+
+  std::optional<v1::DescribeBackupResponse> AskBackup(const std::string& address) {
+    const auto backup = channels_.Call<v1::DescribeBackupResponse>({address, probe_ms_},
+                                                                   v1::DescribeBackupRequest());
+    if (!backup.ok() || backup.value().state() == v1::DescribeBackupResponse::OFF)
+      return std::nullopt;
+    return backup.value();
   }
 
   /// The member may have answered under another name, or at a new address.
@@ -228,7 +240,7 @@ class Inquiry {
 
 }  // namespace
 
-Result<v1::GetStatusResponse> InquireStatus(Client& client, int64_t timeout_ms) {
+Result<InquiredStatus> InquireStatus(Client& client, int64_t timeout_ms) {
   Core& core = client.core();
   return Inquiry(core.channels, BoundedMs(timeout_ms)).Run(core.options.bootstrap);
 }

@@ -176,6 +176,19 @@ const RpcRule kRules[] = {
   {"Recovery/PlaceReplicas", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
       {}, {"cluster"}},
 
+  {"Backup/DescribeBackup", kOffered, {Cluster(kDescribe)},
+      {Topics("nodes.last_sweep.faults.topic", kMaskTopic)}},
+  {"Backup/PlanRestore", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)}},
+  // A restore brings in users and ACLs, so the caller must be allowed to create those.
+  {"Backup/ApplyRestore", kNotOffered,
+      {Cluster(kClusterAction), Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"cluster"}},
+  {"Backup/TakeOverBackup", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
+      {}, {"cluster"}},
+  {"Backup/EraseBackup", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
+      {}, {"cluster"}},
+  {"Backup/VerifyBackup", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)}, {},
+      {.resource_type = "cluster", .only_with = "start"}},
+
   // SecurityAdmin audits these changes itself, and leaves out the passwords.
   {"Security/ListUsers", kOffered, {Cluster(kDescribe)}},
   {"Security/CreateUser", kSecretChange, {Cluster(kAlter)}},

@@ -1,0 +1,60 @@
+#include "server/monitoring/backup_families.h"
+
+namespace jangada::server {
+namespace {
+
+void AddBucketRequests(const BackupStats::Requests& requests, std::vector<Family>& out) {
+  const auto counter = [&out](const char* name, const char* help) -> Family& {
+    return out.emplace_back(name, MetricType::kCounter, help);
+  };
+  counter("jangada_bucket_requests_total", "Requests to the bucket.")
+      .Add({{"kind", "put"}}, static_cast<double>(requests.puts))
+      .Add({{"kind", "get"}}, static_cast<double>(requests.gets))
+      .Add({{"kind", "list"}}, static_cast<double>(requests.lists))
+      .Add({{"kind", "delete"}}, static_cast<double>(requests.deletes));
+  counter("jangada_bucket_failures_total", "Requests to the bucket that failed.")
+      .Add(static_cast<double>(requests.failures));
+  counter("jangada_bucket_uploaded_bytes_total", "Bytes written to the bucket.")
+      .Add(static_cast<double>(requests.uploaded_bytes));
+  counter("jangada_bucket_downloaded_bytes_total", "Bytes read from the bucket.")
+      .Add(static_cast<double>(requests.downloaded_bytes));
+}
+
+}  // namespace
+
+void AddBackupFamilies(const BackupStats& stats, std::vector<Family>& out) {
+  const auto gauge = [&out](const char* name, const char* help, std::optional<int64_t> value,
+                            double unit = 1) {
+    Family& family = out.emplace_back(name, MetricType::kGauge, help);
+    if (value) family.Add(static_cast<double>(*value) * unit);
+  };
+  gauge("jangada_backup_uploading", "1 if the node knows that its cluster owns the backup.",
+        stats.uploads ? 1 : 0);
+  gauge("jangada_backup_stalled", "1 if the node's uploads, or its part of a restore, stand still.",
+        stats.has_problem ? 1 : 0);
+  gauge("jangada_backup_age_seconds",
+        "The bucket has all that the node's partitions acknowledged until this long ago.",
+        stats.age_ms, 1e-3);
+  gauge("jangada_backup_partitions", "Partitions that the node backs up.", stats.partitions);
+  gauge("jangada_backup_incomplete_partitions", "Partitions that have yet to upload their history.",
+        stats.incomplete_partitions);
+  gauge("jangada_backup_tiered_partitions", "Partitions with records that only the bucket holds.",
+        stats.tiered_partitions);
+  gauge("jangada_backup_waiting_compactions", "Partitions whose compaction waits for the bucket.",
+        stats.waiting_compactions);
+  gauge("jangada_backup_pending_bytes", "Bytes that are in no chunk yet.", stats.pending_bytes);
+  gauge("jangada_backup_stored_bytes", "Bytes of the chunks of the node's partitions.",
+        stats.bucket_bytes);
+  // It moves with the leaders, so it is no counter of the node.
+  gauge("jangada_backup_missed_records", "Offsets that were deleted before they were in a chunk.",
+        stats.missed_records);
+  gauge("jangada_backup_faults", "Missing or damaged objects that the node's last sweep found.",
+        stats.sweep_faults);
+  gauge("jangada_bucket_cache_bytes", "Memory of the cache for reads from the bucket.",
+        stats.cache_bytes);
+  gauge("jangada_bucket_upload_memory_bytes", "Memory of the uploads under way.",
+        stats.upload_bytes);
+  AddBucketRequests(stats.requests, out);
+}
+
+}  // namespace jangada::server
