@@ -220,3 +220,45 @@ groups:
         annotations:
           summary: "A compaction on {{ $labels.instance }} has been due for {{ $value | humanizeDuration }}."
           description: "Compacted topics grow meanwhile. Raise compaction.max_bytes_per_second, or add nodes."
+
+      # The backup's series exist only on nodes with a bucket.
+      - alert: JangadaBackupFailing
+        expr: jangada_backup_stalled == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The uploads of {{ $labels.instance }} to the bucket, or its part of a restore, stand still."
+          description: "The backup ages, and tiered topics fill the disks. `jangada bucket status` names the cause."
+
+      - alert: JangadaBackupOld
+        expr: max by (cluster, job, namespace, service) (jangada_backup_age_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup is {{ $value | humanizeDuration }} old."
+          description: "A restore would lose what came since. `jangada bucket status` shows which node is behind."
+
+      - alert: JangadaBackupIncomplete
+        expr: sum by (cluster, job, namespace, service) (jangada_backup_incomplete_partitions) > 0
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The bucket still lacks the history of {{ $value }} partitions."
+          description: "A restore would lack it too. Look at object_storage.max_bytes_per_second and `jangada bucket status`."
+
+      - alert: JangadaBackupNotUploading
+        expr: >-
+          max by (cluster, job, namespace, service) (jangada_backup_uploading) == 0
+          and max by (cluster, job, namespace, service) (jangada_partitions) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has a bucket, but backs nothing up."
+          description: "It is a rehearsal, or another cluster has taken the backup over. `jangada bucket status` says which."
+
+      - alert: JangadaBackupDamaged
+        expr: max by (cluster, job, namespace, service) (jangada_backup_faults) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} objects of the backup are missing or damaged."
+          description: "`jangada bucket verify` names them, and says what to do."

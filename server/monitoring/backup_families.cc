@@ -1,32 +1,39 @@
 #include "server/monitoring/backup_families.h"
 
+#include <utility>
+
 namespace jangada::server {
 namespace {
 
-void AddBucketRequests(const BackupStats::Requests& requests, std::vector<Family>& out) {
-  const auto counter = [&out](const char* name, const char* help) -> Family& {
-    return out.emplace_back(name, MetricType::kCounter, help);
+void AddBucketRequests(const std::optional<BackupStats>& backup, std::vector<Family>& out) {
+  const BackupStats::Requests requests = backup ? backup->requests : BackupStats::Requests();
+  const auto add = [&](Labels labels, uint64_t value) {
+    if (backup) out.back().Add(std::move(labels), static_cast<double>(value));
   };
-  counter("jangada_bucket_requests_total", "Requests to the bucket.")
-      .Add({{"kind", "put"}}, static_cast<double>(requests.puts))
-      .Add({{"kind", "get"}}, static_cast<double>(requests.gets))
-      .Add({{"kind", "list"}}, static_cast<double>(requests.lists))
-      .Add({{"kind", "delete"}}, static_cast<double>(requests.deletes));
-  counter("jangada_bucket_failures_total", "Requests to the bucket that failed.")
-      .Add(static_cast<double>(requests.failures));
-  counter("jangada_bucket_uploaded_bytes_total", "Bytes written to the bucket.")
-      .Add(static_cast<double>(requests.uploaded_bytes));
-  counter("jangada_bucket_downloaded_bytes_total", "Bytes read from the bucket.")
-      .Add(static_cast<double>(requests.downloaded_bytes));
+  using enum MetricType;
+  out.emplace_back("jangada_bucket_requests_total", kCounter, "Requests to the bucket.");
+  add({{"kind", "put"}}, requests.puts);
+  add({{"kind", "get"}}, requests.gets);
+  add({{"kind", "list"}}, requests.lists);
+  add({{"kind", "delete"}}, requests.deletes);
+  out.emplace_back("jangada_bucket_failures_total", kCounter,
+                   "Requests to the bucket that failed.");
+  add({}, requests.failures);
+  out.emplace_back("jangada_bucket_uploaded_bytes_total", kCounter, "Bytes written to the bucket.");
+  add({}, requests.uploaded_bytes);
+  out.emplace_back("jangada_bucket_downloaded_bytes_total", kCounter,
+                   "Bytes read from the bucket.");
+  add({}, requests.downloaded_bytes);
 }
 
 }  // namespace
 
-void AddBackupFamilies(const BackupStats& stats, std::vector<Family>& out) {
-  const auto gauge = [&out](const char* name, const char* help, std::optional<int64_t> value,
-                            double unit = 1) {
+void AddBackupFamilies(const std::optional<BackupStats>& backup, std::vector<Family>& out) {
+  const BackupStats stats = backup.value_or(BackupStats());
+  const auto gauge = [&](const char* name, const char* help, std::optional<int64_t> value,
+                         double unit = 1) {
     Family& family = out.emplace_back(name, MetricType::kGauge, help);
-    if (value) family.Add(static_cast<double>(*value) * unit);
+    if (backup && value) family.Add(static_cast<double>(*value) * unit);
   };
   gauge("jangada_backup_uploading", "1 if the node knows that its cluster owns the backup.",
         stats.uploads ? 1 : 0);
@@ -54,7 +61,7 @@ void AddBackupFamilies(const BackupStats& stats, std::vector<Family>& out) {
         stats.cache_bytes);
   gauge("jangada_bucket_upload_memory_bytes", "Memory of the uploads under way.",
         stats.upload_bytes);
-  AddBucketRequests(stats.requests, out);
+  AddBucketRequests(backup, out);
 }
 
 }  // namespace jangada::server

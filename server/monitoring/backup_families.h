@@ -38,6 +38,7 @@ struct BackupStats {
   Requests requests;
 };
 
-void AddBackupFamilies(const BackupStats& stats, std::vector<Family>& out);
+/// Without `backup` the families have no series.
+void AddBackupFamilies(const std::optional<BackupStats>& backup, std::vector<Family>& out);
 
 }  // namespace jangada::server

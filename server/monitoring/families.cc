@@ -483,7 +483,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddTransactionFamilies(stats.replicas, stats.per_partition, out);
   AddQueueFamilies(stats.replicas.queues, stats.names_groups, out);
   AddCompactionFamilies(stats.replicas, stats.per_partition, out);
-  if (stats.backup) AddBackupFamilies(*stats.backup, out);
+  AddBackupFamilies(stats.backup, out);
   AddKafka(stats.kafka, out);
   Gauge(out, "jangada_kafka_oldest_produce_seconds",
         "For how long the oldest Produce of a Kafka client has waited for its answer.")

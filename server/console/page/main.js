@@ -5,6 +5,7 @@
 
 import { accessView } from "./access.js";
 import { endCalls, urlOf, whenSessionEnds } from "./api.js";
+import { backupView } from "./backup.js";
 import { badge, button, h, show, titleBar } from "./dom.js";
 import { plural } from "./format.js";
 import { groupView } from "./group.js";
@@ -54,6 +55,8 @@ function viewAt({ section, name, tab, query }) {
       return transactionsView();
     case "nodes":
       return name ? nodeView(name) : nodesView();
+    case "backup":
+      return backupView();
     case "access":
       return accessView();
     case "quotas":

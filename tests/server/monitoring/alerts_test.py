@@ -39,6 +39,8 @@ HEALTHY = {
 GONE = {name: re.split("[-+x]", values)[0] + "x5 stale" for name, values in HEALTHY.items()}
 SILENT = GONE | {"up": "1x5 0x24"}
 MISSES_ONE = {DEAD: "0x5 1x24", LIVE: "3x5 2x24"}
+BACKED_UP = {"jangada_backup_uploading": ONE, "jangada_backup_stalled": ZERO, "jangada_backup_age_seconds": "5x30",
+             "jangada_backup_faults": ZERO, "jangada_partitions": "6x30"}
 # Prometheus' labels of a cluster on Kubernetes, and of others that differ from it in one label each.
 OURS = {"job": "jangada", "namespace": "logs", "service": "jangada-nodes"}
 NEIGHBOURS = [OURS | {label: "jangada-other"} for label in ("cluster", "job", "namespace", "service")]
@@ -83,6 +85,14 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (1, {"jangada_compaction_failed_replicas": ONE, "jangada_compaction_pending_seconds": "3600+60x30"},
      ["CompactionFailing"]),
     (1, {"jangada_compaction_pending_seconds": "3600+60x30"}, ["CompactionBehind"]),
+    (3, BACKED_UP, []),
+    (3, BACKED_UP | {"jangada_backup_stalled": "0x27 1x2", "jangada_backup_age_seconds": "5x27 60+60x2"}, []),
+    (1, BACKED_UP | {"jangada_backup_stalled": "0x20 1x9", "jangada_backup_age_seconds": "5x20 60+60x9"},
+     ["BackupFailing"]),
+    (1, BACKED_UP | {"jangada_backup_age_seconds": "5+30x30"}, ["BackupOld"]),  # the uploads are too slow
+    (3, {"jangada_backup_uploading": ZERO, "jangada_partitions": "6x30"}, ["BackupNotUploading"]),
+    (3, {"jangada_backup_uploading": ZERO, "jangada_partitions": ZERO}, []),  # it has no topic yet
+    (1, BACKED_UP | {"jangada_backup_faults": "0x29 2"}, ["BackupDamaged"]),
 ]
 
 
@@ -145,7 +155,8 @@ class AlertsTest(unittest.TestCase):
         self.promtool("check", "rules", "--lint-fatal", text=RULES.read_text())
 
     def test_each_alert_fires_in_its_incident_and_in_no_other(self) -> None:
-        self.assertEqual({alert for _, _, alerts in INCIDENTS for alert in alerts} | {"UpgradeUnfinished"},
+        after_hours = {"UpgradeUnfinished", "BackupIncomplete"}
+        self.assertEqual({alert for _, _, alerts in INCIDENTS for alert in alerts} | after_hours,
                          set(re.findall(r"- alert: Jangada(\w+)", RULES.read_text())))
         self.passes([side_by_side({}, "job")])
 
@@ -159,6 +170,11 @@ class AlertsTest(unittest.TestCase):
         series = [{"series": f'jangada_build_info{{job="{job}", version="{version}"}}', "values": "1x400"}
                   for job, version in [("jangada", "1"), ("jangada", "2"), ("jangada-other", "3")]]
         self.passes([fire(series, [], "1h"), fire(series, [("UpgradeUnfinished", {"job": "jangada"})], "370m")])
+
+    def test_a_history_that_is_still_not_uploaded_is_reported_after_hours(self) -> None:
+        series = [{"series": f'jangada_backup_incomplete_partitions{{job="{job}"}}', "values": values}
+                  for job, values in [("jangada", "2x400"), ("jangada-other", "2x300 0x99")]]
+        self.passes([fire(series, [], "1h"), fire(series, [("BackupIncomplete", {"job": "jangada"})], "370m")])
 
     def test_the_chart_has_the_same_rules(self) -> None:
         copy = ROOT / "deploy" / "helm" / "files" / RULES.name
