@@ -1,5 +1,5 @@
-// BackupRounds: a node's rounds. Each asks the bucket whether this cluster still owns the backup, lets
-// the partitions that are led here upload and trim, and writes one tail. So a round costs two
+// BackupRounds: a node's rounds. Each asks the bucket whether this cluster still owns the backup,
+// lets the partitions that are led here upload and trim, and writes one tail. So a round costs two
 // requests, however many partitions are quiet.
 #pragma once
 

@@ -39,7 +39,8 @@ void BackupSteward::Work() {
     image_ = {};
     imaged_version_ = 0;
     imaged_ms_ = 0;
-    sweep_at_us_ = context_.home.NowUs() + SweepPauseUs(context_.bucket.config(), kFirstSweepPauseMs);
+    sweep_at_us_ =
+        context_.home.NowUs() + SweepPauseUs(context_.bucket.config(), kFirstSweepPauseMs);
   }
   if (!leads || has_task_) return;
   const ClusterMetadataPtr metadata = context_.metadata.Get();
@@ -61,7 +62,8 @@ void BackupSteward::EndTask(const Status& status) {
 void BackupSteward::Begin(const ClusterMetadata& metadata) {
   if (!HasRecordTopics(metadata)) return;
   if (metadata.feature_level < kBucketFeatureLevel) {
-    problem_ = "the backup begins once the upgrade is finalized: `jangada cluster finalize-upgrade`";
+    problem_ =
+        "the backup begins once the upgrade is finalized: `jangada cluster finalize-upgrade`";
     return;
   }
   has_task_ = true;
@@ -241,9 +243,9 @@ void BackupSteward::EndSweep(const Status& status) {
   is_sweeping_ = false;
   sweep_problem_ = status.ok() ? "" : "the sweep has failed: " + status.error().message;
   if (!status.ok()) bucket::NoteTrouble({status.error().code, sweep_problem_});
-  sweep_at_us_ = context_.home.NowUs() +
-                 SweepPauseUs(context_.bucket.config(),
-                              status.ok() ? kLongestSweepPauseMs : kFirstSweepPauseMs);
+  sweep_at_us_ =
+      context_.home.NowUs() + SweepPauseUs(context_.bucket.config(),
+                                           status.ok() ? kLongestSweepPauseMs : kFirstSweepPauseMs);
 }
 
 }  // namespace jangada::server::backup

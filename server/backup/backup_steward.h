@@ -1,6 +1,6 @@
 // BackupSteward: what the controller's leader does for the backup. It begins it, ends a restore,
-// writes the images, and sweeps. All that it must know is in the metadata and in the bucket, so a new
-// leader just goes on.
+// writes the images, and sweeps. All that it must know is in the metadata and in the bucket, so a
+// new leader just goes on.
 #pragma once
 
 #include <cstdint>
@@ -26,8 +26,8 @@ class BackupSteward {
   /// On every node, now and then.
   void Work();
 
-  /// Up to this date the bucket has the metadata; 0: it has no image yet. nullopt: this node does not
-  /// write the images.
+  /// Up to this date the bucket has the metadata; 0: it has no image yet. nullopt: this node does
+  /// not write the images.
   std::optional<int64_t> imaged_ms() const;
   const std::string& problem() const { return problem_.empty() ? sweep_problem_ : problem_; }
   const v1::Verification& last_sweep() const { return last_sweep_; }

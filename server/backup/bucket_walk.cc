@@ -169,9 +169,9 @@ void BucketWalk::Judge(const bucket::ParsedChunkKey& name,
   const auto named = newest_.chunks.extract(name.id);
   if (named.empty()) {
     // A recovery may take a log back, so the newest point is asked too.
-    const bool is_dead = order_.oldest_kept != nullptr &&
-                         ((oldest_kept_.IsDead(name.id) && newest_.IsDead(name.id)) ||
-                          IsOfPurgedTopic(name));
+    const bool is_dead =
+        order_.oldest_kept != nullptr &&
+        ((oldest_kept_.IsDead(name.id) && newest_.IsDead(name.id)) || IsOfPurgedTopic(name));
     if (is_dead) return to_delete_.push_back(object.key);
     return progress_->set_unneeded_objects(progress_->unneeded_objects() + 1);
   }
@@ -261,7 +261,8 @@ void BucketWalk::ReadTails() {
           done({});
         });
   };
-  RunInLanes(context_.home, point.tails.size(), kReadsAtOnce, read, OrFail([this] { DeleteOld(); }));
+  RunInLanes(context_.home, point.tails.size(), kReadsAtOnce, read,
+             OrFail([this] { DeleteOld(); }));
 }
 
 void BucketWalk::DeleteOld() {

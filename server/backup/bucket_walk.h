@@ -1,6 +1,6 @@
 // BucketWalk: one walk over a backup's objects. It compares them with what the newest restore point
-// names, and so finds those that are missing. A verification may also read them. A sweep deletes those
-// that no moment from an earlier point on needs.
+// names, and so finds those that are missing. A verification may also read them. A sweep deletes
+// those that no moment from an earlier point on needs.
 #pragma once
 
 #include <cstdint>
@@ -22,8 +22,8 @@ class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
  public:
   struct Order {
     PointPtr newest;
-    /// Null: nothing is deleted. REQUIRES: both points are of the generation that this cluster owns,
-    /// and the metadata was confirmed to be current after they were read.
+    /// Null: nothing is deleted. REQUIRES: both points are of the generation that this cluster
+    /// owns, and the metadata was confirmed to be current after they were read.
     PointPtr oldest_kept = {};
     bool reads_records = false;
   };

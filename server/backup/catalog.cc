@@ -25,8 +25,9 @@ void FindLastOwner(const Context& context, const Uuid& backup, const std::string
     if (listing->has_more) {
       return FindLastOwner(context, backup, listing->objects.back().key, std::move(done));
     }
-    const std::optional<uint32_t> last =
-        listing->objects.empty() ? std::nullopt : bucket::ParseOwnerKey(listing->objects.back().key);
+    const std::optional<uint32_t> last = listing->objects.empty()
+                                             ? std::nullopt
+                                             : bucket::ParseOwnerKey(listing->objects.back().key);
     if (last) return done(*last);
     done(Error{ErrorCode::kNotFound,
                context.bucket.config().url + " holds no backup " + backup.ToString()});
@@ -46,8 +47,8 @@ void DescribeBackups(const Context& context, const std::vector<Uuid>& backups,
       if (!generation.ok()) return described({});
       FindNewest(context, bucket::TailsFolder(backup, *generation),
                  std::numeric_limits<int64_t>::max(),
-                 [&context, text, described = std::move(described)](
-                     const Result<int64_t>& date_ms) mutable {
+                 [&context, text,
+                  described = std::move(described)](const Result<int64_t>& date_ms) mutable {
                    if (date_ms.ok() && *date_ms > 0) {
                      *text += " (last written " +
                               std::to_string((context.NowMs() - *date_ms) / 1000) + " s ago)";
@@ -81,34 +82,33 @@ void FindNewest(const Context& context, const std::string& folder, int64_t until
 
 void FindRestorable(const Context& context, const Uuid& backup, uint32_t generation,
                     int64_t until_ms, Callback<Result<uint32_t>> done) {
-  FindNewest(context, bucket::ImagesFolder(backup, generation), until_ms,
-             [=, &context, done = std::move(done)](const Result<int64_t>& date_ms) mutable {
-               if (!date_ms.ok()) return done(date_ms.error());
-               if (*date_ms > 0) return done(generation);
-               if (generation > 0) {
-                 return FindRestorable(context, backup, generation - 1, until_ms, std::move(done));
-               }
-               done(Error{ErrorCode::kNotFound,
-                          "the backup " + backup.ToString() +
-                              " has no list of topics from that moment or before"});
-             });
+  FindNewest(
+      context, bucket::ImagesFolder(backup, generation), until_ms,
+      [=, &context, done = std::move(done)](const Result<int64_t>& date_ms) mutable {
+        if (!date_ms.ok()) return done(date_ms.error());
+        if (*date_ms > 0) return done(generation);
+        if (generation > 0) {
+          return FindRestorable(context, backup, generation - 1, until_ms, std::move(done));
+        }
+        done(Error{ErrorCode::kNotFound, "the backup " + backup.ToString() +
+                                             " has no list of topics from that moment or before"});
+      });
 }
 
 void ListBackups(const Context& context, Callback<Result<std::vector<Uuid>>> done) {
-  context.store().List(
-      {.prefix = "", .folders = true}, context.home,
-      [&context, done = std::move(done)](const Listing& listing) mutable {
-        if (!listing.ok()) return done(listing.error());
-        std::vector<Uuid> backups;
-        for (const storage::ObjectListing::Object& folder : listing->objects) {
-          const std::string name = folder.key.substr(0, folder.key.size() - 1);
-          const std::optional<Uuid> id = Uuid::Parse(name);
-          if (id && name != OwnId(context) && std::ssize(backups) < kMaxBackups) {
-            backups.push_back(*id);
-          }
-        }
-        done(std::move(backups));
-      });
+  context.store().List({.prefix = "", .folders = true}, context.home,
+                       [&context, done = std::move(done)](const Listing& listing) mutable {
+                         if (!listing.ok()) return done(listing.error());
+                         std::vector<Uuid> backups;
+                         for (const storage::ObjectListing::Object& folder : listing->objects) {
+                           const std::string name = folder.key.substr(0, folder.key.size() - 1);
+                           const std::optional<Uuid> id = Uuid::Parse(name);
+                           if (id && name != OwnId(context) && std::ssize(backups) < kMaxBackups) {
+                             backups.push_back(*id);
+                           }
+                         }
+                         done(std::move(backups));
+                       });
 }
 
 void ChooseBackup(const Context& context, const std::string& named, Callback<Result<Uuid>> done) {

@@ -11,7 +11,8 @@
 namespace jangada::server::backup {
 
 /// kNotFound: the bucket has no owner object of that backup.
-void FindLastGeneration(const Context& context, const Uuid& backup, Callback<Result<uint32_t>> done);
+void FindLastGeneration(const Context& context, const Uuid& backup,
+                        Callback<Result<uint32_t>> done);
 
 /// The date of the newest object in a folder of images or tails, up to `until_ms`; 0: it has none.
 void FindNewest(const Context& context, const std::string& folder, int64_t until_ms,

@@ -33,9 +33,8 @@ struct Context {  // all outlive the parts
   template <class T>
   Callback<T> AtHome(Callback<T> done) const {
     return [&executor = home, done = std::move(done)](T value) mutable {
-      executor.Post([value = std::move(value), done = std::move(done)]() mutable {
-        done(std::move(value));
-      });
+      executor.Post(
+          [value = std::move(value), done = std::move(done)]() mutable { done(std::move(value)); });
     };
   }
   void Submit(BackupChange change, Callback<Status> done) const {

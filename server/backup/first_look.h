@@ -1,5 +1,6 @@
 // FirstLook: what a cluster without a backup of its own finds in its bucket. So wrong options show
-// before there is anything to upload, and an empty cluster learns that it may be about to be restored.
+// before there is anything to upload, and an empty cluster learns that it may be about to be
+// restored.
 #pragma once
 
 #include <optional>

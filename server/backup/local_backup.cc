@@ -31,7 +31,9 @@ v1::NodeBackup ReportIn(NodeId node, const Result<Bytes>& answer) {
   return BareReport(node, "its answer cannot be read");
 }
 
-Error ShuttingDown() { return {ErrorCode::kShuttingDown, "this node is stopping; ask another one"}; }
+Error ShuttingDown() {
+  return {ErrorCode::kShuttingDown, "this node is stopping; ask another one"};
+}
 
 }  // namespace
 
@@ -154,7 +156,8 @@ void LocalBackup::AskNodes(Callback<std::vector<v1::NodeBackup>> done) {
   const ClusterMetadataPtr metadata = around_.metadata.Get();
   std::vector<NodeId> nodes{around_.broker.self()};
   for (const auto& [id, node] : metadata->nodes) {
-    const bool can_answer = metadata->feature_level >= kBucketFeatureLevel && !node.disk_id.IsZero();
+    const bool can_answer =
+        metadata->feature_level >= kBucketFeatureLevel && !node.disk_id.IsZero();
     if (id != around_.broker.self() && can_answer) nodes.push_back(id);
   }
   std::ranges::sort(nodes);
@@ -222,15 +225,14 @@ void LocalBackup::PlanRestore(v1::PlanRestoreRequest request,
 
 void LocalBackup::ApplyRestore(v1::ApplyRestoreRequest request, std::string token_key,
                                Callback<Result<v1::ApplyRestoreResponse>> done) {
-  Serve<v1::ApplyRestoreResponse>(
-      std::move(done),
-      [this, request = std::move(request), token_key = std::move(token_key)](auto answer) {
-        backup::ApplyRestore(parts_->context, request, token_key,
-                             [answer = std::move(answer)](const Status& applied) mutable {
-                               if (!applied.ok()) return answer(applied.error());
-                               answer(v1::ApplyRestoreResponse());
-                             });
-      });
+  Serve<v1::ApplyRestoreResponse>(std::move(done), [this, request = std::move(request),
+                                                    token_key = std::move(token_key)](auto answer) {
+    backup::ApplyRestore(parts_->context, request, token_key,
+                         [answer = std::move(answer)](const Status& applied) mutable {
+                           if (!applied.ok()) return answer(applied.error());
+                           answer(v1::ApplyRestoreResponse());
+                         });
+  });
 }
 
 void LocalBackup::TakeOver(v1::TakeOverBackupRequest request,

@@ -12,12 +12,11 @@ namespace {
 constexpr int64_t kLeastBehindMs = 60'000;
 constexpr int64_t kRoundsBehind = 6;
 
-constexpr troubles::Trouble kBehind{
-    .kind = "backup_behind",
-    .severity = troubles::Severity::kWarning,
-    .what = "records that are late for the backup",
-    .impact = "a restore would lack them",
-    .next = "see `jangada bucket status`"};
+constexpr troubles::Trouble kBehind{.kind = "backup_behind",
+                                    .severity = troubles::Severity::kWarning,
+                                    .what = "records that are late for the backup",
+                                    .impact = "a restore would lack them",
+                                    .next = "see `jangada bucket status`"};
 constexpr troubles::Trouble kReadOnly{
     .kind = "backup_read_only",
     .severity = troubles::Severity::kWarning,
@@ -118,8 +117,9 @@ void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, in
                                                           : "another cluster has taken it over");
   }
   if (report.last_sweep().fault_count() > 0) {
-    bucket::NoteTrouble({ErrorCode::kDataCorrupt, "the last sweep found " +
-                                                      std::to_string(report.last_sweep().fault_count())});
+    bucket::NoteTrouble(
+        {ErrorCode::kDataCorrupt,
+         "the last sweep found " + std::to_string(report.last_sweep().fault_count())});
   }
   const int64_t behind_ms = context.NowMs() - std::max(report.complete_ms(), started_ms);
   const int64_t allowed_ms =

@@ -21,7 +21,8 @@ struct ReportSources {
   const BackupSteward& steward;
   const RestoreDriver& restore;
 };
-v1::NodeBackup ReportOfNode(const ReportSources& sources, const std::vector<v1::NodeBackup>& shards);
+v1::NodeBackup ReportOfNode(const ReportSources& sources,
+                            const std::vector<v1::NodeBackup>& shards);
 
 /// `started_ms`: when this node began to work on the backup.
 void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t started_ms);

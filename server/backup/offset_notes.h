@@ -13,8 +13,8 @@ namespace jangada::server::backup {
 
 class OffsetNotes {
  public:
-  /// Adds a note to `directory`, if there is anything to say. All groups are named again if that was
-  /// last done before `repeat_before_ms`. REQUIRES: the coordinator serves.
+  /// Adds a note to `directory`, if there is anything to say. All groups are named again if that
+  /// was last done before `repeat_before_ms`. REQUIRES: the coordinator serves.
   void Write(GroupId group, const groups::Coordinator& coordinator, int64_t date_ms,
              int64_t repeat_before_ms, TailDirectory* directory);
 

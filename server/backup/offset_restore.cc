@@ -18,7 +18,8 @@ std::shared_ptr<const TopicInfo> FindTopic(const ClusterMetadata& image, const s
 }
 
 /// A consumer beyond the end would be reset, perhaps to the latest offset, and skip records.
-void KeepWithinLogs(const RestorePoint& point, const TopicInfo& topic, groups::TopicOffsets* offsets) {
+void KeepWithinLogs(const RestorePoint& point, const TopicInfo& topic,
+                    groups::TopicOffsets* offsets) {
   std::erase_if(offsets->partitions, [&topic](const auto& one) {
     return one.first < 0 || one.first >= std::ssize(topic.partitions);
   });

@@ -36,8 +36,8 @@ PointBuilder::PointBuilder(RestorePoint* point) : point_(*point) {
       groups_[partition.group].is_partition = topic->kind == TopicKind::kRecords;
     }
   }
-  open_ = static_cast<size_t>(std::ranges::count_if(
-      groups_, [this](const auto& entry) { return IsOpen(entry.second); }));
+  open_ = static_cast<size_t>(
+      std::ranges::count_if(groups_, [this](const auto& entry) { return IsOpen(entry.second); }));
   point_.floor_ms = point_.erased_ms = kNever;
 }
 
@@ -136,7 +136,8 @@ void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, int64_t da
   if (is_later && !note.all()) return;
   ConsumerGroups& groups = (is_later ? later_offsets_ : point_.offsets)[found->first];
   if (is_later) groups.clear();
-  for (const TailDirectory::ConsumerGroup& group : note.groups()) groups.emplace(group.name(), group);
+  for (const TailDirectory::ConsumerGroup& group : note.groups())
+    groups.emplace(group.name(), group);
   found->second.has_all_offsets = !is_later && note.all();
 }
 

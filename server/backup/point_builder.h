@@ -1,5 +1,5 @@
-// PointBuilder: makes a RestorePoint of tails, which it takes from the newest backwards until it has
-// all that it needs. Pure.
+// PointBuilder: makes a RestorePoint of tails, which it takes from the newest backwards until it
+// has all that it needs. Pure.
 //
 // A partition is restored from the notes of one leader: the last that was complete. Notes of one
 // term agree with each other; those of different terms need not, after a recovery.
@@ -70,7 +70,7 @@ class PointBuilder {
   const int64_t positions_ms_ = point_.query.positions_ms.value_or(point_.query.until_ms);
 
   std::map<GroupId, Group> groups_;
-  size_t open_ = 0;  // of those
+  size_t open_ = 0;                                  // of those
   std::map<GroupId, ConsumerGroups> later_offsets_;  // as `later_queues`
   int64_t oldest_ms_ = 0;
   std::set<std::pair<NodeId, int64_t>> expected_;  // tails that a later one names as its previous

@@ -1,5 +1,5 @@
-// Reads a RestorePoint from the bucket: the image, and the directories of the tails. Its requests grow
-// with the tails of one chunk_age_ms, and neither with the history nor with the partitions.
+// Reads a RestorePoint from the bucket: the image, and the directories of the tails. Its requests
+// grow with the tails of one chunk_age_ms, and neither with the history nor with the partitions.
 #pragma once
 
 #include <memory>

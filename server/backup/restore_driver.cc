@@ -49,7 +49,8 @@ void RestoreDriver::Work() {
           [this](const std::vector<std::vector<Waiting>>& of_shards) {
             is_looking_ = false;
             std::vector<Waiting> waiting;
-            for (const auto& some : of_shards) waiting.insert(waiting.end(), some.begin(), some.end());
+            for (const auto& some : of_shards)
+              waiting.insert(waiting.end(), some.begin(), some.end());
             OnWaiting(waiting);
           }));
 }
@@ -167,7 +168,8 @@ void RestoreDriver::Download(const Waiting& partition) {
 }
 
 void RestoreDriver::Finish(const std::map<GroupId, raft::Term>& partitions, Callback<> done) {
-  const auto all = std::make_shared<Latch>(static_cast<int>(partitions.size()) + 1, std::move(done));
+  const auto all =
+      std::make_shared<Latch>(static_cast<int>(partitions.size()) + 1, std::move(done));
   for (const auto& [group, term] : partitions) {
     in_pass_[group] = term;
     WithRestorer(
@@ -207,7 +209,8 @@ void RestoreDriver::BeginPass(std::map<GroupId, raft::Term> partitions) {
 void RestoreDriver::ReplayNext() {
   if (tails_.empty() || !prefetcher_) {
     std::map<GroupId, raft::Term> replayed = in_pass_;
-    std::erase_if(replayed, [this](const auto& one) { return PointOf(one.first).last_piece_ms == 0; });
+    std::erase_if(replayed,
+                  [this](const auto& one) { return PointOf(one.first).last_piece_ms == 0; });
     return Finish(replayed, [this] { EndPass(); });
   }
   prefetcher_->Next([this](const Result<Bytes>& tail) {
@@ -261,7 +264,8 @@ void RestoreDriver::Replay(const bucket::DatedKey& name, const Bytes& tail) {
 void RestoreDriver::EndPass() {
   prefetcher_.reset();
   tails_.clear();
-  std::erase_if(in_pass_, [this](const auto& one) { return PointOf(one.first).last_piece_ms != 0; });
+  std::erase_if(in_pass_,
+                [this](const auto& one) { return PointOf(one.first).last_piece_ms != 0; });
 }
 
 }  // namespace jangada::server::backup

@@ -1,6 +1,6 @@
-// RestoreDriver: a node's part of a restore. It reads the restore point, and fills the partitions and
-// coordinators that this node leads. One pass over the tails serves all partitions that are ready for
-// it; one that gets its leader later, or loses it, takes another pass.
+// RestoreDriver: a node's part of a restore. It reads the restore point, and fills the partitions
+// and coordinators that this node leads. One pass over the tails serves all partitions that are
+// ready for it; one that gets its leader later, or loses it, takes another pass.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,7 @@ class RestoreDriver {
   const PartitionPoint& PointOf(GroupId group) const;
   void Load(const BackupState& backup);
   static std::vector<Waiting> FindWaiting(ShardReplicas& host, const RestorePoint& point,
-                                   const RestoreState& restore);
+                                          const RestoreState& restore);
   void OnWaiting(const std::vector<Waiting>& waiting);
   void WriteOffsets(GroupId group);
   void Download(const Waiting& partition);

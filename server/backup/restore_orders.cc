@@ -67,8 +67,8 @@ void PlanFrom(const Context& context, const Uuid& backup, const Owner& owner, in
   // A tail from the future is from a time when most clocks were wrong, and older than it says.
   const int64_t until_ms = asked_ms > 0 ? asked_ms : context.NowMs() + ClusterClock::kFarMs;
   auto on_point = [=, &context, done = std::move(done)](const Result<PointPtr>& point) mutable {
-    const bool is_gone = point.ok() ? !(*point)->reaches_floor
-                                    : point.error().code == ErrorCode::kNotFound;
+    const bool is_gone =
+        point.ok() ? !(*point)->reaches_floor : point.error().code == ErrorCode::kNotFound;
     if (is_gone && asked_ms > 0) return done(DoesNotReachBack());
     if (!point.ok()) return done(point.error());
     v1::RestorePlan plan = PlanOf(**point, *context.metadata.Get());
@@ -77,12 +77,14 @@ void PlanFrom(const Context& context, const Uuid& backup, const Owner& owner, in
     plan.set_owner_wrote_ms(owner.wrote_ms);
     plan.set_goes_back(asked_ms > 0);
     if (asked_ms == 0 && owner.wrote_ms > until_ms) {
-      plan.add_warnings("the backup has tails with dates in the future, which are left out; check "
-                        "this cluster's clocks");
+      plan.add_warnings(
+          "the backup has tails with dates in the future, which are left out; check "
+          "this cluster's clocks");
     }
     if (asked_ms == 0 && plan.generation() < owner.generation && !owner.is_this_cluster) {
-      plan.add_warnings("another cluster took the backup over, and has not backed itself up; what "
-                        "was written to it is left out");
+      plan.add_warnings(
+          "another cluster took the backup over, and has not backed itself up; what "
+          "was written to it is left out");
     }
     done(std::move(plan));
   };
@@ -130,8 +132,8 @@ Status CheckOwnerAsPlanned(const Context& context, const Owner& owner,
 void TakeOverAndRestore(const Context& context, const v1::ApplyRestoreRequest& request,
                         BackupChange change, Callback<Status> done) {
   const Uuid backup = change.state.id;
-  auto on_owner = [&context, request, change = std::move(change)](const Owner& owner,
-                                                                  Callback<Status> applied) mutable {
+  auto on_owner = [&context, request, change = std::move(change)](
+                      const Owner& owner, Callback<Status> applied) mutable {
     if (const Status may = CheckOwnerAsPlanned(context, owner, request); !may.ok()) {
       return applied(may);
     }
@@ -221,8 +223,9 @@ void TakeOver(const Context& context, const v1::TakeOverBackupRequest& request,
   const std::shared_ptr<const BackupState> backup = context.bucket.backup();
   if (backup == nullptr || backup->IsRestoring()) {
     return done(Error{ErrorCode::kFailedPrecondition,
-                      backup == nullptr ? "the cluster has no backup yet; see `jangada bucket status`"
-                                        : "the cluster is still being restored; wait for that"});
+                      backup == nullptr
+                          ? "the cluster has no backup yet; see `jangada bucket status`"
+                          : "the cluster is still being restored; wait for that"});
   }
   auto on_owner = [=, &context, done = std::move(done)](Result<Owner> owner) mutable {
     if (!owner.ok() && owner.error().code == ErrorCode::kNotFound && request.upload_again()) {

@@ -1,5 +1,5 @@
-// RestorePoint: what a backup held at one moment, as its image and its tails say. Groups have the ids
-// of the cluster that wrote them. A plain value.
+// RestorePoint: what a backup held at one moment, as its image and its tails say. Groups have the
+// ids of the cluster that wrote them. A plain value.
 #pragma once
 
 #include <cstdint>

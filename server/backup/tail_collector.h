@@ -1,5 +1,5 @@
-// TailCollector: one shard's part of a round. It drives the uploads of the partitions that the shard
-// leads, and gathers what they and its coordinators have for the next tail. On that shard.
+// TailCollector: one shard's part of a round. It drives the uploads of the partitions that the
+// shard leads, and gathers what they and its coordinators have for the next tail. On that shard.
 #pragma once
 
 #include <cstddef>

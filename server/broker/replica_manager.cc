@@ -6,9 +6,9 @@
 
 #include "base/latch.h"
 #include "base/post_window.h"
+#include "server/cluster/backup_state.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
-#include "server/cluster/backup_state.h"
 
 namespace jangada::server {
 namespace {
@@ -284,7 +284,9 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
                      voters = std::move(voters)] { host.StartPartition(options, state, voters); });
 }
 
-PartitionOptions ReplicaManager::PartitionOptionsOf(const TopicInfo& topic, const TopicPartition& where, ReplicaOptions replica) const {
+PartitionOptions ReplicaManager::PartitionOptionsOf(const TopicInfo& topic,
+                                                    const TopicPartition& where,
+                                                    ReplicaOptions replica) const {
   PartitionOptions options = context_.base;
   options.where = where;
   options.transaction_calls = transaction_host_;

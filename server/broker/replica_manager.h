@@ -130,7 +130,7 @@ class ReplicaManager final : public LocalReplicas {
 
  private:
   PartitionOptions PartitionOptionsOf(const TopicInfo& topic, const TopicPartition& where,
- ReplicaOptions replica) const;
+                                      ReplicaOptions replica) const;
   groups::CoordinatorOptions CoordinatorOptionsOf(const TopicPartition& where,
                                                   ReplicaOptions replica) const;
   transactions::CoordinatorOptions TransactionOptionsOf(const TopicPartition& where,

@@ -1,6 +1,6 @@
 // BucketState: what the replicas of a partition agree on about the bucket: which chunks hold its
-// records, and from where on the disks hold them too. A part of PartitionState, and like that a pure
-// function of committed entries. From kBucketFeatureLevel on.
+// records, and from where on the disks hold them too. A part of PartitionState, and like that a
+// pure function of committed entries. From kBucketFeatureLevel on.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +18,11 @@ struct BucketCommand {
   enum class Kind : uint8_t {
     kAddChunk = 0,      // chunk, page, delete_horizon; proposed after the upload has succeeded
     kReplaceFront = 1,  // chunk, erased_ms
-    kBeginRewrite = 2,  // clean_point, erased_ms: chunks go into a new index until that has caught up
-    kTrimLocal = 3,     // offset
-    kForget = 4,        // none: no chunk is needed any more
-    kEndRestore = 5,    // offset, chunks, queues, is_local
+    kBeginRewrite =
+        2,            // clean_point, erased_ms: chunks go into a new index until that has caught up
+    kTrimLocal = 3,   // offset
+    kForget = 4,      // none: no chunk is needed any more
+    kEndRestore = 5,  // offset, chunks, queues, is_local
   };
   Kind kind = Kind::kAddChunk;
   std::optional<Extent> chunk = {};

@@ -60,7 +60,8 @@ void ChunkReader::FindChunk(RemoteLogPtr log, int64_t offset, Predicate wanted, 
   });
 }
 
-/// A page may satisfy the predicate for a chunk before the offset; then the search goes on behind it.
+/// A page may satisfy the predicate for a chunk before the offset; then the search goes on behind
+/// it.
 void ChunkReader::Descend(std::unique_ptr<Search> search, const std::vector<Extent>& extents) {
   const RemoteLogPtr log = search->log;
   for (const Extent& extent : extents) {
@@ -70,8 +71,8 @@ void ChunkReader::Descend(std::unique_ptr<Search> search, const std::vector<Exte
       continue;
     }
     if (!extent.is_page()) return search->done(std::optional(extent));
-    auto on_page = [this, search = std::move(search)](
-                       const Result<RangeCache::RangePtr>& page) mutable {
+    auto on_page = [this,
+                    search = std::move(search)](const Result<RangeCache::RangePtr>& page) mutable {
       if (!page.ok()) return search->done(page.error());
       Descend(std::move(search), (*page)->footer.page);
     };

@@ -1,5 +1,5 @@
-// The keys of a backup's objects. They never change silently: docs/storage-format.md. Numbers have a
-// fixed width, and dates count backwards, so that a listing begins with the newest. Pure.
+// The keys of a backup's objects. They never change silently: docs/storage-format.md. Numbers have
+// a fixed width, and dates count backwards, so that a listing begins with the newest. Pure.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,8 @@ std::optional<uint32_t> ParseOwnerKey(std::string_view key);
 
 std::string ImagesFolder(const Uuid& backup, uint32_t generation);
 std::string TailsFolder(const Uuid& backup, uint32_t generation);
-/// In either folder, the keys of objects up to that date sort behind this one, and later ones before.
+/// In either folder, the keys of objects up to that date sort behind this one, and later ones
+/// before.
 std::string KeyBefore(const std::string& folder, int64_t date_ms);
 
 /// An image or a tail.

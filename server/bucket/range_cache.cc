@@ -79,9 +79,9 @@ void RangeCache::OnDecoded(const Name& name, Result<Range> decoded) {
   waiting_ -= waiting.size();
   const auto size = static_cast<size_t>(slot.size);
   downloading_bytes_ -= size;
-  const Result<RangePtr> range = decoded.ok()
-                                     ? Result<RangePtr>(std::make_shared<Range>(*std::move(decoded)))
-                                     : decoded.error();
+  const Result<RangePtr> range =
+      decoded.ok() ? Result<RangePtr>(std::make_shared<Range>(*std::move(decoded)))
+                   : decoded.error();
   if (range.ok()) {
     slot.range = *range;
     const size_t entries = slot.range->entries.capacity();

@@ -19,7 +19,8 @@ struct RestoreState {
   /// A restored group has its former id plus the shift, which is less than `end_group`.
   uint64_t group_shift = 0;
   uint64_t end_group = 0;
-  /// Restored groups begin with it. Clients ignore a leader whose epoch is lower than one they know.
+  /// Restored groups begin with it. Clients ignore a leader whose epoch is lower than one they
+  /// know.
   uint64_t first_term = 0;
   bool skips_damaged = false;
   bool has_offsets = false;  // all consumer groups have theirs

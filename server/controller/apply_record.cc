@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "server/cluster/topic_config.h"
+#include "server/controller/backup_changes.h"
 #include "server/controller/lost_disk.h"
 #include "server/controller/nodes.h"
 #include "server/controller/queue_changes.h"
 #include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
-#include "server/controller/backup_changes.h"
 
 namespace jangada::server {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "server/controller/apply_record.h"
+#include "server/controller/backup_changes.h"
 #include "server/controller/membership_driver.h"
 #include "server/controller/nodes.h"
 #include "server/controller/placement.h"
@@ -13,7 +14,6 @@
 #include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
-#include "server/controller/backup_changes.h"
 
 namespace jangada::server {
 namespace {

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "jangada/v1/controller_records.pb.h"
+#include "server/controller/backup_records.h"
 #include "server/controller/queue_records.h"
 #include "server/controller/quota_records.h"
 #include "server/controller/records_envelope.h"
 #include "server/controller/security_records.h"
 #include "server/controller/upgrade.h"
-#include "server/controller/backup_records.h"
 
 namespace jangada::server::record {
 namespace {

@@ -16,13 +16,13 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "server/cluster/backup_state.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/cluster/feature_level.h"
 #include "server/cluster/queue_set.h"
 #include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
-#include "server/cluster/backup_state.h"
 
 namespace jangada::server::record {
 
@@ -208,11 +208,12 @@ struct ChangeBackup {
   friend bool operator==(const ChangeBackup&, const ChangeBackup&) = default;
 };
 
-using Body = std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode,
-                          CreateTopic, DeleteTopic, AddPartitions, AlterTopicConfigs,
-                          ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel,
-                          TrashTopic, UndeleteTopic, PurgeTopics, AlterClusterConfigs, AlterUser,
-                          AlterAcls, AlterQuotas, StartCompaction, RestoreCluster, AlterQueue, ChangeBackup>;
+using Body =
+    std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode, CreateTopic,
+                 DeleteTopic, AddPartitions, AlterTopicConfigs, ChangeReplicas, SettleReplicas,
+                 AllotProducerIds, SetFeatureLevel, TrashTopic, UndeleteTopic, PurgeTopics,
+                 AlterClusterConfigs, AlterUser, AlterAcls, AlterQuotas, StartCompaction,
+                 RestoreCluster, AlterQueue, ChangeBackup>;
 
 /// One kCommand entry of group 0.
 struct Command {

@@ -15,12 +15,12 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "server/cluster/backup_state.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/cluster/queue_set.h"
 #include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
-#include "server/cluster/backup_state.h"
 
 namespace jangada::server::request {
 
@@ -195,11 +195,12 @@ struct ChangeBackup : Repeatable<true> {
 
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
-using Request = std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs,
-                             AllotProducerIds, MovePartition, AddNode, RemoveNode, RegisterNode,
-                             SettleReplicas, CreateGroupsTopic, FinalizeUpgrade, EraseTopic,
-                             UndeleteTopic, PurgeTopic, AlterClusterConfigs, AlterUser, AlterAcls,
-                             CreateTransactionsTopic, AlterQuotas, StartCompaction, AlterQueue, ChangeBackup>;
+using Request =
+    std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs, AllotProducerIds,
+                 MovePartition, AddNode, RemoveNode, RegisterNode, SettleReplicas,
+                 CreateGroupsTopic, FinalizeUpgrade, EraseTopic, UndeleteTopic, PurgeTopic,
+                 AlterClusterConfigs, AlterUser, AlterAcls, CreateTransactionsTopic, AlterQuotas,
+                 StartCompaction, AlterQueue, ChangeBackup>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "server/groups/group_troubles.h"
 #include "server/cluster/backup_state.h"
+#include "server/groups/group_troubles.h"
 
 namespace jangada::server::groups {
 namespace {

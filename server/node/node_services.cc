@@ -5,10 +5,10 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "server/cluster/feature_level.h"
-#include "server/controller/restored_cluster.h"
 #include "server/backup/local_backup.h"
 #include "server/bucket/bucket.h"
+#include "server/cluster/feature_level.h"
+#include "server/controller/restored_cluster.h"
 
 namespace jangada::server {
 namespace {

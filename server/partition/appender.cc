@@ -155,7 +155,7 @@ AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadersh
   }
   if (strange) {
     const bool explained = core_.options().recreated || core_.options().is_restored ||
- state_.producers().MayHaveForgotten();
+                           state_.producers().MayHaveForgotten();
     const Status first =
         unknown_producers_.Admit(*batch.producer, core_.executor().NowUs(), explained);
     if (!first.ok()) return RefuseBatch(batch, first.error());

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/troubles.h"
 #include "server/cluster/cluster_clock.h"
 #include "server/partition/bucket/uploader.h"
-#include "base/troubles.h"
 
 namespace jangada::server {
 namespace {
@@ -71,9 +71,9 @@ bool Compactor::IsHeldByBucket() {
 
 void Compactor::CompactNow(Callback<Result<int64_t>> done) {
   if (IsHeldByBucket()) {
-    return done(Error{ErrorCode::kFailedPrecondition,
-                      std::string("this is ") + kNeedsLocalRecords.what + "; " +
-                          kNeedsLocalRecords.next});
+    return done(
+        Error{ErrorCode::kFailedPrecondition,
+              std::string("this is ") + kNeedsLocalRecords.what + "; " + kNeedsLocalRecords.next});
   }
   ordered_.push_back(std::move(done));
   Measure();
@@ -197,7 +197,8 @@ void Compactor::Propose(const CompactCommand& command,
   // The bucket must get each record, and each tombstone above all, before a pass removes it.
   auto on_uploaded = [this, alive = std::weak_ptr<bool>(life_), command,
                       waiting = std::move(waiting)](Status uploaded) mutable {
-    if (alive.expired()) uploaded = Error{ErrorCode::kNotLeader, "the leader has changed; try again"};
+    if (alive.expired())
+      uploaded = Error{ErrorCode::kNotLeader, "the leader has changed; try again"};
     if (uploaded.ok()) return Append(command, std::move(waiting));
     if (!alive.expired()) --proposals_;
     for (auto& done : waiting) done(uploaded.error());

@@ -32,7 +32,7 @@ class Compactor {
     int64_t check_us;
     int64_t min_dirty_bytes;
     const std::function<int64_t()>& headers_true_from_ms;  // see PartitionOptions
-    Uploader* uploader = nullptr;  // null: the node has no bucket
+    Uploader* uploader = nullptr;                          // null: the node has no bucket
   };
 
   /// It exists while its replica is the ready leader of a compacted topic.

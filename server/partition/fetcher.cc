@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/cleaner/cleaned_entries.h"
 #include "server/partition/bucket/tiered_log.h"
+#include "storage/cleaner/cleaned_entries.h"
 
 namespace jangada::server {
 namespace {
@@ -183,8 +183,8 @@ void Fetcher::AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_off
                    return fetch.done(replica_.IsReadyLeader() ? aborted.error() : AskTheLeader());
                  }
                  if (MayHaveLostAborts(fetch) || state_.IsRemote(fetch.offset)) {
-return StartFetch(std::move(fetch));
-}
+                   return StartFetch(std::move(fetch));
+                 }
                  for (const storage::AbortedTransaction& one : *aborted) {
                    result.aborted.push_back({one.producer_id, one.first_offset});
                  }

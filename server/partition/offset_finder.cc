@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/workers.h"
+#include "server/partition/bucket/tiered_log.h"
 #include "server/partition/retention.h"
 #include "storage/record_batch/marker.h"
 #include "storage/record_batch/record_batch.h"
-#include "server/partition/bucket/tiered_log.h"
 
 namespace jangada::server {
 namespace {
@@ -205,7 +205,8 @@ void OffsetFinder::ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak 
           FindGreatest(std::max(peak.base_offset, state_.log_start_offset()), std::move(then));
         });
   };
-  TieredLog(core_).Read(std::max(offset, state_.log_start_offset()), kScanBytes, std::move(on_read));
+  TieredLog(core_).Read(std::max(offset, state_.log_start_offset()), kScanBytes,
+                        std::move(on_read));
 }
 
 // ---- by time ----
@@ -227,32 +228,34 @@ void OffsetFinder::SeekRemote(int64_t offset, int64_t timestamp_ms, Done done) {
 
 /// In the local log.
 void OffsetFinder::ListByTime(int64_t timestamp_ms, Done done) {
-  replica_.FindTimestamp(timestamp_ms, [this, alive = core_.life(), timestamp_ms, start = state_.local_start_offset(),
-                                        done = std::move(done)](
-                                           const Result<storage::OffsetAndTime>& found) mutable {
-    if (alive.expired()) return done(PartitionClosed());
-    if (state_.IsRemote(start)) return SeekRemote(start, timestamp_ms, std::move(done));  // trimmed
-    if (!found.ok()) return done(found.error());
-    if (found->offset >= 0 && found->offset < state_.local_start_offset()) {
-      // It was removed, yet lies on the disk still.
-      return ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
-    }
-    if (!HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms())) {
-      return done(found->offset < 0 ? ListedOffset{} : Listed(found->offset, found->timestamp_ms));
-    }
-    // The index was made from the headers. If the last records before its answer contradict
-    // it, only the records can tell.
-    constexpr int64_t kProbedOffsets = 8;  // some may be markers
-    const int64_t end = found->offset < 0 ? state_.high_watermark() : found->offset;
-    ScanForTime(std::max(state_.local_start_offset(), end - kProbedOffsets), timestamp_ms,
-                [this, alive, timestamp_ms, end,
-                 done = std::move(done)](const Result<ListedOffset>& probed) mutable {
-                  if (alive.expired()) return done(PartitionClosed());
-                  if (!probed.ok() || probed->offset < 0 || probed->offset >= end)
-                    return done(probed);
-                  ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
-                });
-  });
+  replica_.FindTimestamp(
+      timestamp_ms, [this, alive = core_.life(), timestamp_ms, start = state_.local_start_offset(),
+                     done = std::move(done)](const Result<storage::OffsetAndTime>& found) mutable {
+        if (alive.expired()) return done(PartitionClosed());
+        if (state_.IsRemote(start))
+          return SeekRemote(start, timestamp_ms, std::move(done));  // trimmed
+        if (!found.ok()) return done(found.error());
+        if (found->offset >= 0 && found->offset < state_.local_start_offset()) {
+          // It was removed, yet lies on the disk still.
+          return ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
+        }
+        if (!HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms())) {
+          return done(found->offset < 0 ? ListedOffset{}
+                                        : Listed(found->offset, found->timestamp_ms));
+        }
+        // The index was made from the headers. If the last records before its answer contradict
+        // it, only the records can tell.
+        constexpr int64_t kProbedOffsets = 8;  // some may be markers
+        const int64_t end = found->offset < 0 ? state_.high_watermark() : found->offset;
+        ScanForTime(std::max(state_.local_start_offset(), end - kProbedOffsets), timestamp_ms,
+                    [this, alive, timestamp_ms, end,
+                     done = std::move(done)](const Result<ListedOffset>& probed) mutable {
+                      if (alive.expired()) return done(PartitionClosed());
+                      if (!probed.ok() || probed->offset < 0 || probed->offset >= end)
+                        return done(probed);
+                      ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
+                    });
+      });
 }
 
 void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done done) {
@@ -272,7 +275,8 @@ void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done d
               return FirstIn(entries, from_offset, timestamp_ms, trusted);
             },
             std::move(done),
-            [this, next, timestamp_ms, was_remote = state_.IsRemote(from_offset)](const storage::OffsetAndTime& first, Done then) {
+            [this, next, timestamp_ms, was_remote = state_.IsRemote(from_offset)](
+                const storage::OffsetAndTime& first, Done then) {
               if (first.offset >= 0) return then(Listed(first.offset, first.timestamp_ms));
               const int64_t from = std::max(next, state_.log_start_offset());
               if (was_remote) return SeekRemote(from, timestamp_ms, std::move(then));

@@ -3,9 +3,9 @@
 #include <functional>
 #include <utility>
 
-#include "server/partition/compactor.h"
 #include "server/partition/bucket/bucket_leader.h"
 #include "server/partition/bucket/restorer.h"
+#include "server/partition/compactor.h"
 
 namespace jangada::server {
 
@@ -133,8 +133,8 @@ void Partition::OnLeadershipLost() {
 
 void Partition::UpdateCompactor() {
   if (!core_.config().compacts || !replica_.IsReadyLeader() || core_.is_restoring()) {
-return compactor_.reset();
-}
+    return compactor_.reset();
+  }
   if (compactor_ != nullptr) return compactor_->OnConfigChanged();
   compactor_ = std::make_unique<Compactor>(
       Compactor::Context{.shard = core_.context(),
@@ -145,7 +145,7 @@ return compactor_.reset();
                          .check_us = core_.options().compaction_check_us,
                          .min_dirty_bytes = core_.options().min_dirty_bytes,
                          .headers_true_from_ms = core_.options().headers_true_from_ms,
- .uploader = bucket_leader_ ? &bucket_leader_->uploader : nullptr});
+                         .uploader = bucket_leader_ ? &bucket_leader_->uploader : nullptr});
 }
 
 // ---- life ----

@@ -9,8 +9,8 @@
 // (surely not done), kUnavailable (about to lead, surely not done), kShuttingDown.
 //
 // Parts with their own state do the work: Appender, Fetcher, OffsetFinder, Trimmer, ProducerExpiry,
-// Compactor, LostBatches, PartitionQueues, BucketLeader and Restorer. They share a PartitionCore. The partition hands them
-// its calls and the events of its state machine.
+// Compactor, LostBatches, PartitionQueues, BucketLeader and Restorer. They share a PartitionCore.
+// The partition hands them its calls and the events of its state machine.
 #pragma once
 
 #include <cstdint>

@@ -43,7 +43,7 @@ struct PartitionOptions {
   std::shared_ptr<queues::QueueMemory> queue_memory = {};  // the node's; set with the host
   bucket::Bucket* bucket = nullptr;                        // the node's; null: it has none
   Uuid topic_id = {};
-  bool is_restored = false;       // from a bucket, now or earlier: producers may be older than its log
+  bool is_restored = false;  // from a bucket, now or earlier: producers may be older than its log
   bool awaits_restore = false;    // it serves once its log says that the restore has ended
   bool restores_locally = false;  // that restore downloads the chunks
   /// The cluster's.

@@ -1,7 +1,7 @@
 // PartitionState: what a partition's log results in: where it starts and ends, which term wrote
-// what, its idempotent producers, open transactions, queues and chunks. A pure function of committed
-// entries: equal logs give equal states, whether applied live, replayed after a restart or taken
-// from a checkpoint. No clock; time comes in with entries only. Owned by a shard.
+// what, its idempotent producers, open transactions, queues and chunks. A pure function of
+// committed entries: equal logs give equal states, whether applied live, replayed after a restart
+// or taken from a checkpoint. No clock; time comes in with entries only. Owned by a shard.
 #pragma once
 
 #include <algorithm>
@@ -16,11 +16,11 @@
 #include "base/compact_queue.h"
 #include "base/result.h"
 #include "raft/types.h"
+#include "server/bucket/bucket_state.h"
 #include "server/partition/compaction_state.h"
 #include "server/partition/open_transactions.h"
 #include "server/partition/producers.h"
 #include "server/partition/queues/queue_states.h"
-#include "server/bucket/bucket_state.h"
 
 namespace jangada::server {
 
@@ -53,7 +53,8 @@ struct GiveUpCommand {
 /// BeginTransaction: from kTransactionsFeatureLevel on.
 using PartitionCommand =
     std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction,
-                 CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue, bucket::BucketCommand>;
+                 CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue,
+                 bucket::BucketCommand>;
 static_assert(std::variant_size_v<PartitionCommand> == 9,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");

@@ -72,7 +72,8 @@ struct FetchRequest {
   /// The topic that `offset` belongs to; zero: whichever has the name. The gRPC API checks it.
   Uuid topic_id = {};
   /// Records that come from the bucket are awaited for some seconds beyond `max_wait_us`, and then
-  /// it is kUnavailable. False: at that time the answer is empty. The download goes on in both cases.
+  /// it is kUnavailable. False: at that time the answer is empty. The download goes on in both
+  /// cases.
   bool awaits_bucket = true;
 };
 
@@ -128,7 +129,7 @@ inline ListedOffset AsCommitted(ListedOffset listed, int64_t timestamp_ms) {
   if (timestamp_ms == kLatestOffset) {
     listed.offset = listed.last_stable_offset;
   } else if ((timestamp_ms >= 0 || timestamp_ms == kMaxTimestampOffset) &&
- listed.offset >= listed.last_stable_offset) {
+             listed.offset >= listed.last_stable_offset) {
     listed.offset = listed.timestamp_ms = -1;
   }
   return listed;

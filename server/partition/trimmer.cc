@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/partition/bucket/chunk_retention.h"
 #include "server/partition/retention.h"
 #include "storage/timestamps.h"
-#include "server/partition/bucket/chunk_retention.h"
 
 namespace jangada::server {
 namespace {

@@ -1,8 +1,8 @@
 // ListOffsets, key 2, v1 to v11. -1: the high watermark; -2: the log start offset; -3 (from v7 on):
 // the record with the greatest timestamp; a time: the first record at or after it. For
 // read_committed (from v2 on) the log ends at the last stable offset. Every answer is confirmed
-// with a quorum. -4: the first offset on the disks; -5: the last one in the bucket's chunks; -6: the
-// one after it. The cluster's own topics are empty.
+// with a quorum. -4: the first offset on the disks; -5: the last one in the bucket's chunks; -6:
+// the one after it. The cluster's own topics are empty.
 #include <array>
 #include <utility>
 
@@ -45,7 +45,7 @@ void ListOne(const Call<ListOffsetsRequest>& call, const TopicPartition& where,
   const int64_t timestamp = asked.timestamp;
   if (IsInternalPartition(*call.broker().metadata(), where)) {
     if (timestamp == kEarliestOffset || timestamp == kLatestOffset ||
- timestamp == kEarliestLocalOffset) {
+        timestamp == kEarliestLocalOffset) {
       answer->offset = 0;
     }
     return done();

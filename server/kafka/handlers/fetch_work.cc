@@ -148,7 +148,7 @@ std::vector<PartitionFetch> FetchWork::PlanRound() {
                       .read_committed = read_committed_,
                       .follower_may_serve = part.route.follower_may_serve,
                       .nearer = first_round_ ? part.route.nearer : std::vector<NodeId>(),
- .awaits_bucket = false},
+                      .awaits_bucket = false},
                      [work = shared_from_this(), index](Result<FetchResult> result) {
                        work->OnRead(index, std::move(result));
                      }});
@@ -203,7 +203,7 @@ void FetchWork::Wait(int64_t left_us) {
             .abandoned = waiters_,
             .read_committed = read_committed_,
             .follower_may_serve = part.route.follower_may_serve,
- .awaits_bucket = false},
+            .awaits_bucket = false},
            [work = shared_from_this(), wait, index = asks.size()](Result<FetchResult> result) {
              work->OnWaited(wait, index, std::move(result));
            }});

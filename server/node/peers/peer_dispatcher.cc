@@ -2,10 +2,10 @@
 
 #include <utility>
 
+#include "server/backup/local_backup.h"
 #include "server/broker/partition_calls.h"
 #include "server/controller/lost_disk.h"
 #include "server/peer/echo.h"
-#include "server/backup/local_backup.h"
 
 namespace jangada::server {
 

@@ -101,10 +101,11 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
       return self->builder_->extent().bytes;
     };
     // Posted also without workers: reads from the cache answer at once, and would fill the stack.
-    RunAside(core_.options().workers, CallerKeyOf("uploads"), core_.executor(), std::move(add),
-             [&shard = core_.executor(), then = Step(&ChunkUpload::OnAdded)](int64_t bytes) mutable {
-               shard.Post([bytes, then = std::move(then)]() mutable { then(bytes); });
-             });
+    RunAside(
+        core_.options().workers, CallerKeyOf("uploads"), core_.executor(), std::move(add),
+        [&shard = core_.executor(), then = Step(&ChunkUpload::OnAdded)](int64_t bytes) mutable {
+          shard.Post([bytes, then = std::move(then)]() mutable { then(bytes); });
+        });
   }
 
   void OnAdded(int64_t bytes) {
@@ -113,10 +114,10 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
   }
 
   void Put() {
-    bucket::BuiltChunk built =
-        order_.replaces ? std::move(*builder_).FinishInPlaceOf(*order_.replaces)
-                        : std::move(*builder_).FinishAfter(state_.chunks().growing(),
-                                                           bucket_.tuning().page_extents);
+    bucket::BuiltChunk built = order_.replaces
+                                   ? std::move(*builder_).FinishInPlaceOf(*order_.replaces)
+                                   : std::move(*builder_).FinishAfter(
+                                         state_.chunks().growing(), bucket_.tuning().page_extents);
     builder_.reset();
     if (order_.replaces) command_.kind = bucket::BucketCommand::Kind::kReplaceFront;
     command_.chunk = built.extent;

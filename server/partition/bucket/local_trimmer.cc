@@ -23,7 +23,8 @@ void LocalTrimmer::OnRound() {
       .retention_bytes = config.local_retention_bytes};
   if (policy.retention_ms < 0 && policy.retention_bytes < 0) return;
   is_busy_ = true;
-  auto judge = [this, alive = std::weak_ptr<bool>(life_), policy](const Result<std::vector<storage::SparseRow>>& rows) {
+  auto judge = [this, alive = std::weak_ptr<bool>(life_),
+                policy](const Result<std::vector<storage::SparseRow>>& rows) {
     if (alive.expired()) return;
     FindFirstKeptChunk(core_, policy, core_.state().local_start_offset(),
                        rows.ok() ? *rows : std::vector<storage::SparseRow>(),

@@ -75,10 +75,10 @@ void Restorer::AppendQueued(Step then) {
   Status refused;
   while (!queued_.empty() && *under_way < kBatchesAtOnce && refused.ok()) {
     const raft::Entry& next = queued_.front();
-    refused = core_.context().store.usage().accepts_produce
-                  ? replica_.TryAppend(raft::EntryType::kRecords, next.payload, next.record_count,
-                                       go_on)
-                  : Error{ErrorCode::kDiskFull, "the disk is full; give the node more space"};
+    refused =
+        core_.context().store.usage().accepts_produce
+            ? replica_.TryAppend(raft::EntryType::kRecords, next.payload, next.record_count, go_on)
+            : Error{ErrorCode::kDiskFull, "the disk is full; give the node more space"};
     if (!refused.ok()) break;
     ++*under_way;
     queued_.pop_front();

@@ -1,7 +1,7 @@
-// Restorer: fills the log of a restored partition, before its leader serves. Records that stay in the
-// bucket are stood for by batches without records, so all offsets are the former ones. The rest is
-// appended as any records are. It keeps nothing but the log, so a new leader just goes on. On the
-// partition's shard; one call at a time.
+// Restorer: fills the log of a restored partition, before its leader serves. Records that stay in
+// the bucket are stood for by batches without records, so all offsets are the former ones. The rest
+// is appended as any records are. It keeps nothing but the log, so a new leader just goes on. On
+// the partition's shard; one call at a time.
 #pragma once
 
 #include <cstdint>
@@ -37,8 +37,8 @@ class Restorer {
   /// Appends the records of the chunks: compaction needs them on the disks.
   void Download(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done);
   /// Appends those batches of a tail that follow the log's end.
-  void Replay(std::shared_ptr<const PartitionBackup> backup, const std::vector<raft::Entry>& batches,
-              Callback<Status> done);
+  void Replay(std::shared_ptr<const PartitionBackup> backup,
+              const std::vector<raft::Entry>& batches, Callback<Status> done);
   /// Aborts the open transactions, and ends the restore. This restorer is gone when `done` runs.
   /// kDataCorrupt: the log has not reached the backup's end.
   void Finish(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done);

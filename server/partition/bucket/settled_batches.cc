@@ -64,8 +64,8 @@ struct Run {
 
 Result<raft::Entry> BatchOf(const Run& run, const raft::Entry& thinned,
                             const storage::BatchHeader& header) {
-  Compression codec = run.records.size() < kLeastCompressedBytes ? Compression::kNone
-                                                                 : header.compression();
+  Compression codec =
+      run.records.size() < kLeastCompressedBytes ? Compression::kNone : header.compression();
   if (codec == Compression::kSnappy) codec = Compression::kGzip;  // we write no snappy
   TRY_ASSIGN(std::string batch, storage::Repack(thinned.payload.view(), codec, run.records));
   StoreBig<int32_t>(&batch[storage::kLastOffsetDeltaAt], run.count - 1);

@@ -73,7 +73,8 @@ size_t TailSource::OnRead(int64_t offset, Result<std::vector<raft::Entry>> read)
 /// Notes are repeated, so that older tails can go.
 bool TailSource::IsStale(int64_t noted_ms, int64_t erase_ms) const {
   const bool is_before_order = noted_ms < erase_ms && erase_ms <= date_ms_;
-  return noted_ms == 0 || is_before_order || date_ms_ - noted_ms >= core_.options().bucket->config().chunk_age_ms;
+  return noted_ms == 0 || is_before_order ||
+         date_ms_ - noted_ms >= core_.options().bucket->config().chunk_age_ms;
 }
 
 std::optional<TailNote> TailSource::TakeNote(int64_t erase_ms) {
@@ -92,8 +93,8 @@ std::optional<TailNote> TailSource::TakeNote(int64_t erase_ms) {
     chunks_noted_ms_ = date_ms_;
   }
   const bool has_queues = !state_.queues().is_unused();
-  if (has_queues && (core_.queue_changes() != noted_queue_changes_ ||
-                     IsStale(queues_noted_ms_, erase_ms))) {
+  if (has_queues &&
+      (core_.queue_changes() != noted_queue_changes_ || IsStale(queues_noted_ms_, erase_ms))) {
     note.queues = state_.queues().Encode();
     noted_queue_changes_ = core_.queue_changes();
     queues_noted_ms_ = date_ms_;

@@ -64,9 +64,9 @@ Result<bucket::RemoteLogPtr> TieredLog::Remote() const {
   if (backup == nullptr) {
     return Error{ErrorCode::kUnavailable, "this node is still starting; try again"};
   }
-  return std::make_shared<const bucket::RemoteLog>(
-      bucket::RemoteLog{bucket::PartitionFolder(backup->id, options.topic_id, core_.where().partition),
-                        core_.state().chunks().index().extents});
+  return std::make_shared<const bucket::RemoteLog>(bucket::RemoteLog{
+      bucket::PartitionFolder(backup->id, options.topic_id, core_.where().partition),
+      core_.state().chunks().index().extents});
 }
 
 void TieredLog::ReadRemote(int64_t offset, size_t max_bytes, int64_t wait_us,
@@ -119,18 +119,18 @@ void TieredLog::Read(int64_t offset, size_t max_bytes, Callback<Result<Entries>>
 void TieredLog::ReadStable(int64_t offset, size_t max_bytes,
                            Callback<Result<RemoteRecords>> done) const {
   const bool is_remote = core_.state().IsRemote(offset);
-  Callback<Result<RemoteRecords>> check = [&core = core_, alive = core_.life(), offset, is_remote,
-                                           done = std::move(done)](
-                                              Result<RemoteRecords> read) mutable {
-    if (alive.expired()) return done(PartitionClosed());
-    // A trim takes the rows of aborted transactions with it.
-    if (!is_remote && offset < core.state().local_start_offset()) {
-      return done(Error{ErrorCode::kUnavailable, "the records were trimmed meanwhile"});
-    }
-    if (!read.ok()) return done(read.error());
-    const Status blanked = BlankDeletedRecords(offset, &read->entries);
-    blanked.ok() ? done(std::move(read)) : done(blanked.error());
-  };
+  Callback<Result<RemoteRecords>> check =
+      [&core = core_, alive = core_.life(), offset, is_remote,
+       done = std::move(done)](Result<RemoteRecords> read) mutable {
+        if (alive.expired()) return done(PartitionClosed());
+        // A trim takes the rows of aborted transactions with it.
+        if (!is_remote && offset < core.state().local_start_offset()) {
+          return done(Error{ErrorCode::kUnavailable, "the records were trimmed meanwhile"});
+        }
+        if (!read.ok()) return done(read.error());
+        const Status blanked = BlankDeletedRecords(offset, &read->entries);
+        blanked.ok() ? done(std::move(read)) : done(blanked.error());
+      };
   if (is_remote) {
     return ReadRemote(offset, max_bytes, bucket::ChunkReader::kNoDeadline, std::move(check));
   }

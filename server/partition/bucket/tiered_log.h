@@ -1,6 +1,6 @@
 // TieredLog: a partition's committed records, wherever they are: from the local start on they come
-// from the replica, and below it from the bucket. On the partition's shard; a `done` may outlive the
-// partition.
+// from the replica, and below it from the bucket. On the partition's shard; a `done` may outlive
+// the partition.
 #pragma once
 
 #include <cstddef>
@@ -23,8 +23,8 @@ class TieredLog {
 
   /// As Replica::ReadOffset. It waits for the bucket as long as that takes.
   void Read(int64_t offset, size_t max_bytes, Callback<Result<Entries>> done) const;
-  /// The same below the last stable offset, with the aborted transactions among the entries. Deleted
-  /// records of the first batch are blanked. kUnavailable: the log has changed meanwhile.
+  /// The same below the last stable offset, with the aborted transactions among the entries.
+  /// Deleted records of the first batch are blanked. kUnavailable: the log has changed meanwhile.
   void ReadStable(int64_t offset, size_t max_bytes,
                   Callback<Result<bucket::RemoteRecords>> done) const;
 

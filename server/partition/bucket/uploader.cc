@@ -132,8 +132,8 @@ bool Uploader::IsChunkDue() const {
     age_ms = std::min(age_ms, config.local_retention_ms);
   }
   // Tails cannot stand for the holes of a cleaned log.
-  const bool is_wanted = !waiting_.empty() || end < wanted_offset_ ||
-                         end < state_.compaction().points().clean_point;
+  const bool is_wanted =
+      !waiting_.empty() || end < wanted_offset_ || end < state_.compaction().points().clean_point;
   return is_wanted || StableBytes() >= bucket_.min_chunk_bytes() ||
          (core_.executor().NowUs() - pending_since_us_) / 1000 >= age_ms;
 }
@@ -192,8 +192,8 @@ void Uploader::UploadNext() {
       if (!outcome->was_full) pending_since_us_ = began_us;
     }
     // What came during the upload waits for the next round, or until it fills a chunk.
-    const bool goes_on = outcome->was_full || !waiting_.empty() ||
-                         StableBytes() >= bucket_.config().chunk_bytes;
+    const bool goes_on =
+        outcome->was_full || !waiting_.empty() || StableBytes() >= bucket_.config().chunk_bytes;
     OnDone({});
     if (goes_on && outcome->bytes > 0) Work();
   });

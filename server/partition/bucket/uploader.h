@@ -1,6 +1,6 @@
-// Uploader: decides when a partition's leader uploads a chunk, and when it writes chunks again to get
-// deleted records out of the bucket. It does one thing at a time. It has no timer: the node's rounds
-// drive it, and so do the records that come. On the partition's shard.
+// Uploader: decides when a partition's leader uploads a chunk, and when it writes chunks again to
+// get deleted records out of the bucket. It does one thing at a time. It has no timer: the node's
+// rounds drive it, and so do the records that come. On the partition's shard.
 #pragma once
 
 #include <cstddef>

@@ -5,13 +5,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
-#include <functional>
 
 #include "server/partition/queues/commands.h"
 #include "server/partition/queues/range_map.h"
