@@ -17,7 +17,8 @@
 # /usr/lib/jvm, and is a skip without. oidc-login and oidc-console need what scripts/setup.sh --browser installs.
 #
 # The feature `object-storage` runs the S3 client's contract against MinIO and SeaweedFS, which micromamba fetches from
-# conda-forge. It is a skip without micromamba, and is left out when a CLIENT is named.
+# conda-forge. Then the lived-in cluster loses all its disks and is restored from MinIO, while producers and consumers
+# of Java, librdkafka and franz-go keep running. It is a skip without micromamba, and is left out when a CLIENT is named.
 #
 # The matrix is written when whole clients ran: a run of one client replaces that client's column only, and a skip
 # leaves it blank. kafka-tools also writes build/interop/kafka-tools.md: what Kafka's own tools were asked, and what they

@@ -12,6 +12,8 @@
 #                                                  `jangada bench produce`; with --perf where that CPU goes
 #   scripts/measure.sh compaction [--against-kafka]  time, CPU and memory of a pass over 10 million updates
 #   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
+#   scripts/measure.sh bucket                      against MinIO: the nodes' extra CPU a GB for uploads, latency beside a
+#                                                  backlog, reads beside a plain download, memory, and a restore
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
 #
@@ -23,13 +25,13 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | steadiness | rolling | partitions | throughput | compaction | tls | burden) ;;
+  failover | steadiness | rolling | partitions | throughput | compaction | tls | bucket | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
 [[ "$what" != tls ]] || what=tls_cost
 programs=(jangada jangada-server)
-[[ "$what" != steadiness && "$what" != rolling ]] || programs+=(kafka_load)
+[[ "$what" != steadiness && "$what" != rolling && "$what" != bucket ]] || programs+=(kafka_load)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
 exec python3 "$ROOT/tests/bench/$what.py" "$@"

@@ -14,7 +14,8 @@ model, and there is one more class of faults: away, a node that is gone for long
 With --everything all of these share one cluster with three more: python, plain records and a group through our Python package;
 python-bank, a second bank through that package and stock librdkafka, which abort without a flush; and queue, workers of both
 that accept, retry and reject jobs. Busy is paced, at ten times --rate.
-Slow links, lost answers and the procedures of the manual join the faults.
+Slow links, lost answers, the procedures of the manual, and a bucket that is slow, failing or away join the faults.
+With that bucket some topics are tiered, and at the end it must be sound, hold only what a restore needs, and restore every topic.
 """
 
 import argparse
@@ -29,6 +30,7 @@ import sys
 import threading
 import time
 
+from tests.chaos import bucket_check
 from tests.chaos import compact_copies
 from tests.chaos import copies
 from tests.chaos import faults
@@ -68,7 +70,7 @@ def parse_arguments(arguments):
     who.add_argument("--compact", action="store_const", dest="workload", const="compact",
                      help="the workload of a compacted topic, in place of the others")
     who.add_argument("--everything", action="store_const", dest="workload", const="everything",
-                     help="all workloads in one cluster, with slow links and procedures among the faults")
+                     help="all workloads in one cluster, with slow links, a bucket and procedures among the faults")
     who.add_argument("--workload", choices=(*DEFAULT_WORKLOADS, "python", "python-bank", "queue", "both", "all"),
                      default="all",
                      help="who writes and reads meanwhile; both: grpc and kafka; all: those and busy (default: all)")
@@ -281,6 +283,9 @@ def run(options):
                 problems += compare_copies(lab)
             except LabError as error:
                 problems.append(str(error))
+        if not problems and lab.bucket:
+            say("checking the bucket, and restoring from it ...")
+            problems += bucket_check.problems(lab)
         problems += lab.unexpected_ends()
     finally:
         lab.close()

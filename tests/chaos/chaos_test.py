@@ -19,6 +19,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 BIN = sys.argv.pop(1) if len(sys.argv) > 1 else str(HERE.parents[1] / "build" / "release" / "bin")
 os.environ["JANGADA_BIN"] = BIN
 
+from tests.chaos import bucket_check  # noqa: E402
 from tests.chaos import chaos  # noqa: E402
 from tests.chaos import timeline  # noqa: E402
 from tests.chaos.network import CLIENTS, Network, can_make_namespaces  # noqa: E402
@@ -64,10 +65,17 @@ class PartsTest(unittest.TestCase):
     def test_everything_has_every_workload_and_every_class_of_faults(self):
         options = chaos.parse_arguments(["--everything"])
         self.assertEqual(options.workloads, ("grpc", "kafka", "busy", "bank", "compact", "python", "python-bank", "queue"))
-        self.assertLessEqual({*chaos.FAULTS, "away", "slow-link", "lost-answers", *PROCEDURES}, set(options.faults))
+        self.assertLessEqual({*chaos.FAULTS, "away", "slow-link", "lost-answers", "bucket", *PROCEDURES}, set(options.faults))
         self.assertTrue(all(chaos.stands_alone(word, 5) for word in PROCEDURES))
         topics = [topic for kind in chaos.KINDS.values() for topic in kind.topics]
         self.assertEqual(len(topics), len(set(topics)))
+
+    def test_objects_that_no_restore_needs_are_found_by_their_keys(self):
+        def dated(kind, date_ms):
+            return f"id/000000/{kind}/{bucket_check.LAST_DATE_MS - date_ms}-1-80"
+        needed = ["id/owners/000000", "id/chunks/live/0/0-1-1-5", dated("images", 7), dated("tails", 15)]
+        left = ["id/probe-1", "id/chunks/purged/0/0-1-1-5", dated("images", 6), dated("tails", 9), dated("tails", 21)]
+        self.assertCountEqual(bucket_check.leftovers(needed + left, {"live"}, quiet_ms=10, now=20), left)
 
     def test_a_procedure_that_fails_is_a_problem_of_the_run(self):
         lab = mock.Mock(seed=1, nodes=[1, 2, 3])

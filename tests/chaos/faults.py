@@ -175,6 +175,10 @@ def lost_answers(lab, chance):
     return f"answers lost on {broken} connections" if broken else None
 
 
+def bucket(lab, chance):
+    return lab.bucket.strike(chance)
+
+
 # ---- disks ----
 
 def power(lab, chance):
@@ -447,10 +451,10 @@ FAULTS = {
 
 COMPACTION_FAULTS = {"away": away}  # only with a compacted topic
 # These strike with --everything, and where they are named.
-FURTHER_FAULTS = {"slow-link": slow_link, "lost-answers": lost_answers, **PROCEDURES}
+FURTHER_FAULTS = {"slow-link": slow_link, "lost-answers": lost_answers, "bucket": bucket, **PROCEDURES}
 
 # These may strike while another fault is under way.
-OVERLAPPING = ("kill", "pause", "partition", "tcp", "slow-fsync", "clock", "membership", "slow-link")
+OVERLAPPING = ("kill", "pause", "partition", "tcp", "slow-fsync", "clock", "membership", "slow-link", "bucket")
 # ... but beside these nothing else, for then the cluster must be able to become whole.
 ALONE = ("corrupt", "rot", "empty-disk", "rolling")
 

@@ -14,9 +14,9 @@ import time
 
 from tests.fixture import fake_clock, local_cluster
 from tests.fixture.local_cluster import BIN, ROOT  # ROOT for chaos.py
-from tests.chaos import compact_check
+from tests.chaos import bucket, compact_check
 from tests.chaos.disk import Disk
-from tests.chaos.network import CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
+from tests.chaos.network import BUCKET_ADDRESS, CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
 from tests.chaos.workloads import DEFAULT_WORKLOADS, KINDS, Target
 
 NAMESPACES = "jangada-lab"  # then the lab's process id
@@ -143,6 +143,7 @@ class Lab:
         self.settings = list(settings)  # of the nodes that start from now on
         self.chance = random.Random(seed)
         self.network = None
+        self.bucket = None  # the nodes have one if it is among the faults
         self.nodes = {}
         self.proxies = {}
         self.names = workloads
@@ -166,6 +167,9 @@ class Lab:
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
         self.network = Network(f"{NAMESPACES}{os.getpid()}", count)
+        if "bucket" in self.faults:
+            self.bucket = bucket.LabBucket(self.network.at_bridge(), BUCKET_ADDRESS, self.folder / "bucket.errors")
+            self.settings += [*self.bucket.access, *bucket.INTERVALS]
         for number in range(1, count + 1):
             folder = self.folder / f"node-{number}"
             folder.mkdir()
@@ -183,6 +187,7 @@ class Lab:
         # A node serves before it has heard of every other one.
         for topic in self.topics:
             settings = [f"--config={one}" for one in compact_check.SETTINGS if topic == compact_check.TOPIC]
+            settings += [f"--config={one}" for one in bucket.TIERING if topic in self.tiered_topics]
             retry(lambda topic=topic, settings=settings: self.run_command(
                 "topic", "create", topic, "--partitions", str(self.partitions),
                 "--replicas", str(min(REPLICAS, len(first))), *settings))
@@ -240,6 +245,10 @@ class Lab:
     @property
     def topics(self):
         return [topic for name in self.names for topic in KINDS[name].topics]
+
+    @property
+    def tiered_topics(self):
+        return [topic for topic in self.topics if self.bucket and topic in bucket.TIERED_TOPICS]
 
     def acked(self):
         return sum(workload.acked() for workload in self.workloads)
@@ -389,6 +398,8 @@ class Lab:
     def heal(self):
         """Whatever a fault may have left behind: everything connected, running, with room."""
         self.network.heal()
+        if self.bucket:
+            self.bucket.call("set_faults")
         for number in self.proxies:
             self.tell_proxy(number, "clear")
         for helper in self.helpers:
@@ -415,5 +426,7 @@ class Lab:
                 process.wait()
         for node in self.nodes.values():
             node.disk.close()
+        if self.bucket:
+            self.bucket.close()
         if self.network is not None:
             self.network.close()

@@ -10,6 +10,7 @@ import threading
 
 PREFIX = "10.77.0."
 CLIENTS = 0  # the clients' member number; nodes count from 1
+BUCKET_ADDRESS = f"{PREFIX}200"  # of the bridge itself, so a node that is cut off from all members can still upload
 PEER_PORT = 6092
 PROXY_BASE = 17000  # the proxy towards node i listens at this + i, in each node's namespace
 PROXY_MARK = 77     # on the proxy's own connections, which must not be led back to it
@@ -61,6 +62,7 @@ class Network:
         hub = self._namespace(f"{self.name}-hub")
         run(*enter(hub), "ip", "link", "add", "bridge", "type", "bridge")
         run(*enter(hub), "ip", "link", "set", "bridge", "up")
+        run(*enter(hub), "ip", "addr", "add", f"{BUCKET_ADDRESS}/24", "dev", "bridge")
         for member in self.members:
             space = self._namespace(self.namespace(member))
             port = f"port{member}"
@@ -90,6 +92,10 @@ class Network:
     def inside(self, member):
         """The words that run a command as that member."""
         return enter(self.namespace(member))
+
+    def at_bridge(self):
+        """The words that run a command where BUCKET_ADDRESS is."""
+        return enter(f"{self.name}-hub")
 
     # ---- partitions ----
 

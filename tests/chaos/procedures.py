@@ -143,12 +143,14 @@ def trash(lab: Lab, chance: random.Random) -> str:
 
 
 def upkeep(lab: Lab, chance: random.Random) -> str:
-    """A compaction, an erasure and a scrub, in any order."""
+    """A compaction, an erasure and a scrub, also of a bucket, in any order."""
     lab.wait_whole()
     lab.find_all_damage()
     commands = [("node", "erase"), ("node", "scrub")]
     if compact_check.TOPIC in lab.topics:
         commands.append(("topic", "compact", compact_check.TOPIC, "--wait"))
+    if lab.bucket:
+        commands += [("bucket", "erase"), ("bucket", "verify")]
     chance.shuffle(commands)
     for command in commands:
         operate(lab, *command)

@@ -309,7 +309,7 @@ def main(words):
     stores, skipped = {}, {}
     if object_storage.FEATURE in (arguments.feature or []) or not (arguments.feature or arguments.clients):
         stores, skipped = object_storage.play()
-    if set(arguments.feature or []) == {object_storage.FEATURE}:  # it needs neither clients nor nodes
+    if set(arguments.feature or []) == {object_storage.FEATURE}:  # it has clients and nodes of its own
         return conclude(folder, stores, skipped, arguments.allow_skip)
     features = [name for name in FEATURES if not arguments.feature or name in arguments.feature]
     columns, workers, bearers, others = {}, {}, {}, stores

@@ -33,8 +33,10 @@ F = TypeVar("F", bound=Feature)
 
 
 class LivedInCluster(ClosedCluster):
-    def __init__(self, programs: pathlib.Path = BIN, security: Sequence[str] | None = CLOSED, nodes: int = 3) -> None:
-        super().__init__(nodes=nodes, settings=SETTINGS, security=security)
+    def __init__(self, programs: pathlib.Path = BIN, security: Sequence[str] | None = CLOSED, nodes: int = 3,
+                 bucket_settings: Sequence[str] = ()) -> None:
+        super().__init__(nodes=nodes, settings=[*SETTINGS, *bucket_settings], security=security)
+        self.bucket_settings = bucket_settings
         self.programs = programs
         self.provider = IdentityProvider(self.folder)
         self.history = History()

@@ -111,6 +111,7 @@ class Receipts:
         self._received: dict[int | None, Record] = {}
         self._committed: dict[tuple[str, int], int] = {}
         self._starts: dict[tuple[str, str, int], int] = {}  # what was committed when a member got a partition
+        self._kept: dict[tuple[str, int], int] = {}  # the commits that survive the next loss
         self._repeated: list[str] = []
 
     def assign(self, member: str, topic: str, partition: int) -> None:
@@ -129,9 +130,13 @@ class Receipts:
         with self._lock:
             self._committed.update({(record.topic, record.partition): record.offset + 1 for record in records})
 
+    def keep_commits(self) -> None:
+        with self._lock:
+            self._kept = dict(self._committed)
+
     def forget_commits(self) -> None:
         with self._lock:
-            self._committed.clear()
+            self._committed, self._kept = self._kept, {}
             self._starts.clear()
 
     def has_all(self, stored: list[Record]) -> bool:

@@ -38,6 +38,10 @@ class Feature:
     def on_clients_stopped(self) -> None:
         """Closes the clients that it holds itself: their addresses or credentials are about to change."""
 
+    def on_positions_kept(self) -> None:
+        """The next loss is a restore from the bucket. It keeps what groups and queues have finished by now, and
+        makes them repeat some later work."""
+
     def on_records_lost(self) -> None:
         """A restore or a recovery has taken the cluster back to an earlier moment. The consumers do not run."""
 

@@ -13,7 +13,6 @@ import urllib.error
 
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE
-from tests.lived_in.cluster import LivedInCluster
 from tests.lived_in.features.compaction import PRICES
 from tests.lived_in.features.orders import ORDERS
 from tests.lived_in.features.transfers import DEBITS
@@ -34,7 +33,7 @@ def poll(condition, what):
 class IncidentsTest(ProcedureCase):
     @classmethod
     def new_cluster(cls):
-        cluster = LivedInCluster()
+        cluster = super().new_cluster()
         cluster.settings += ["cluster.admit_new_nodes=true", "cluster.replace_lost_disks=true"]
         return cluster
 

@@ -8,11 +8,15 @@ import unittest
 from typing import ClassVar
 
 from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, wait_until
+from tests.fixture.s3_stand_in import StandIn
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.cluster import LivedInCluster
 
 # Then the program prints the stacks of its threads and ends, also if a library hangs with the interpreter's lock.
 PROCEDURE_SECONDS = 600
+# So every procedure meets tails, chunks and sweeps.
+BUCKET_INTERVALS = ("object_storage.interval_ms=1000", "object_storage.chunk_age_ms=10000",
+                    "object_storage.delete_delay_ms=40000")
 
 
 class ProcedureCase(unittest.TestCase):
@@ -24,7 +28,8 @@ class ProcedureCase(unittest.TestCase):
 
     @classmethod
     def new_cluster(cls) -> LivedInCluster:
-        return LivedInCluster()
+        bucket = cls.enterClassContext(StandIn())
+        return LivedInCluster(bucket_settings=[*bucket.for_nodes().settings, *BUCKET_INTERVALS])
 
     @classmethod
     def tearDownClass(cls) -> None:

@@ -1,4 +1,4 @@
-"""The manual's repairs, on the lived-in cluster: dead nodes, lost and damaged disks, a lost majority, a restore."""
+"""The manual's repairs, on the lived-in cluster: dead nodes, lost and damaged disks, a lost majority, restores."""
 
 import copy
 import re
@@ -12,6 +12,7 @@ from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.cluster import SETTINGS
 from tests.lived_in.comparison import compare
 from tests.lived_in.connection import Connection
+from tests.lived_in.disaster import lose_all_disks_and_restore
 from tests.lived_in.features.trash import TRASHED, Trash
 from tests.lived_in.procedures import ProcedureCase, add_node, back_up, replica_counts, restore
 from tests.lived_in.readers import read_with_python
@@ -95,6 +96,9 @@ class RepairTest(ProcedureCase):
 
 
 class BackupTest(ProcedureCase):
+    def test_all_disks_are_lost_and_the_bucket_restores_them_under_running_producers(self):
+        lose_all_disks_and_restore(self.cluster)
+
     def test_restore_all_folders_under_running_producers(self):
         cluster = self.cluster
         since = time.monotonic()
@@ -107,12 +111,13 @@ class BackupTest(ProcedureCase):
             cluster.accept_loss(since)
             cluster.start()
             cluster.await_caught_up()
+        cluster.do("bucket", "take-over", "--force")
         self.assertNotIn("younger", cluster.do("topic", "list"))
 
     def drill(self, nodes, history):
         """On the copies of so many nodes. The copy of one node is recovered."""
         cluster = self.cluster
-        drill = ClosedCluster(nodes=nodes, settings=SETTINGS)
+        drill = ClosedCluster(nodes=nodes, settings=[*SETTINGS, *cluster.bucket_settings])
         self.addCleanup(drill.__exit__)
         shutil.copytree(cluster.certificates, drill.certificates, dirs_exist_ok=True)
         restore(cluster, drill, f"drill-of-{nodes}")

@@ -44,6 +44,10 @@ class ConsumerGroups(Feature):
         for thread in self._first_members:
             thread.request_reconnect()
 
+    def on_positions_kept(self) -> None:
+        for receipts in self._receipts.values():
+            receipts.keep_commits()
+
     def on_records_lost(self) -> None:
         for receipts in self._receipts.values():
             receipts.forget_commits()

@@ -81,8 +81,21 @@ class Invoicer:
 
 class ExactlyOnce(Feature):
     def build(self) -> None:
+        self._kept: set[int | None] | None = None  # orders whose invoicing survives the next loss
+        self._in_doubt: set[int | None] = set()  # a restore may have lost these, or had them invoiced again
         self.cluster.do("topic", "create", INVOICES, "--partitions", "1")
         self.cluster.consumers.append(ClientThread(NAME, lambda: Invoicer(self.cluster.connection()), Invoicer.step))
+
+    def _invoices(self) -> list[int | None]:
+        return [record.id for record in read_with_python(self.cluster.connection(), [INVOICES])]
+
+    def on_positions_kept(self) -> None:
+        self._kept = set(self._invoices())
+
+    def on_records_lost(self) -> None:
+        if self._kept is not None:
+            self._in_doubt |= set(self.cluster.history.writes) - self._kept
+        self._kept = None
 
     def check(self, stored: list[Record]) -> None:
         orders = collections.Counter(record.id for record in stored if record.topic == ORDERS)
@@ -90,9 +103,10 @@ class ExactlyOnce(Feature):
 
         def has_invoiced_all() -> bool:
             invoices.clear()
-            invoices.update(record.id for record in read_with_python(self.cluster.connection(), [INVOICES]))
+            invoices.update(self._invoices())
             return invoices >= orders
         with contextlib.suppress(TimeoutError):
             wait_until(has_invoiced_all, PATIENCE, "an invoice for each order")
         expect_no_findings([f"record {one} is stored {orders[one]} times and has {invoices[one]} invoices"
-                            for one in orders | invoices if orders[one] != invoices[one]], NAME)
+                            for one in orders | invoices if orders[one] > invoices[one]
+                            or (orders[one] < invoices[one] and one not in self._in_doubt)], NAME)

@@ -52,6 +52,7 @@ class Queues(Feature):
     def build(self) -> None:
         self.received: set[int | None] = set()
         self.accepted: list[int | None] = []  # once for each answer
+        self._kept = 0  # so many of those survive the next loss
         self._workers: list[ClientThread[Worker]] = []
         if self.cluster.programs != BIN:
             return
@@ -74,8 +75,12 @@ class Queues(Feature):
         for thread in self._workers[:1]:
             thread.request_reconnect()
 
+    def on_positions_kept(self) -> None:
+        self._kept = len(self.accepted)
+
     def on_records_lost(self) -> None:
-        self.accepted.clear()
+        del self.accepted[self._kept:]
+        self._kept = 0
 
     def check(self, stored: list[Record]) -> None:
         if not self._workers:

@@ -13,6 +13,7 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
 import queue_worker
 import share
 import steady
+import survive
 import transform
 
 CONNECTION = {"bootstrap.servers": os.environ["BOOTSTRAP"]}
@@ -346,6 +347,7 @@ FEATURES = {"near": near, "offsets": offsets, "queues": queues, "queue-worker": 
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
             "commit": commit, "member": member, "send": send, "receive": receive, "transform": transform.main,
             "share": share.main, "steady": lambda: steady.main(CONNECTION),
+            "survive": lambda: survive.main(CONNECTION),
             **{f"produce-{codec}": lambda codec=codec: produce_with(codec)
                for codec in ("none", "gzip", "snappy", "lz4", "zstd")}}
 

@@ -326,6 +326,7 @@ func main() {
 		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,
 		"share":          share,
 		"steady":         steady,
+		"survive":        survive,
 		"produce-none":   produceWith(kgo.NoCompression()),
 		"produce-gzip":   produceWith(kgo.GzipCompression()),
 		"produce-snappy": produceWith(kgo.SnappyCompression()),

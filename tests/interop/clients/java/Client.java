@@ -393,6 +393,7 @@ public class Client {
     features.put("transform", Transform::run);
     features.put("share", Share::run);
     features.put("steady", Steady::run);
+    features.put("survive", Survive::run);
     features.put("queues", since4("Queues"));
     features.put("queue-worker", since4("QueueWorker"));
     features.put("send", Client::send);

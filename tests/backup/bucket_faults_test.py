@@ -1,0 +1,194 @@
+"""A node beside a bucket that is away, slow, damaged or wrongly named, and what an erasure leaves in one."""
+
+import json
+import subprocess
+import unittest
+
+from tests.backup import raw_kafka
+from tests.backup.case import (
+    PREFIX,
+    QUICK_CHUNKS,
+    BucketCase,
+    await_cleaned,
+    await_tiered,
+    consume,
+    listed_offset,
+    produce,
+    records,
+    values,
+)
+from tests.backup.stock_clients import Reader
+from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_upload, tiered
+from tests.fixture.local_cluster import wait_until
+
+OWN_MOUNTS = ("unshare", "--map-root-user", "--mount")
+DISK_MIB = 256
+
+
+def causes(cluster):
+    return {cause["kind"] for cause in json.loads(cluster.run("status", "-o", "json", check=False))["causes"]}
+
+
+class BucketFaultsTest(BucketCase):
+    def start_with_small_disk(self):
+        disk = self.bucket.folder / "disk"
+        disk.mkdir()
+        mount = f"mount -t tmpfs -o size={DISK_MIB}m none {disk}"
+        if subprocess.run([*OWN_MOUNTS, "sh", "-c", mount], capture_output=True, check=False).returncode != 0:
+            self.skipTest("needs root: this user may not mount a file system of its own")
+        return self.start(f"data_dir={disk}/data", f"storage.min_free_bytes={DISK_MIB // 2 << 20}",
+                          within=[*OWN_MOUNTS, "sh", "-c", f'{mount} && exec "$@"', "sh"])
+
+    def test_while_the_bucket_is_away_the_disk_fills_and_no_record_leaves_it(self):
+        cluster = self.start_with_small_disk()
+        cluster.create("events", *tiered(100))
+        await_upload(cluster.json)
+        self.bucket.set_faults(away=True)
+        lines = "".join(f"{value}\n" for value in values(20, size=500_000))
+        acknowledged = 0
+
+        def is_refused():
+            nonlocal acknowledged
+            done = cluster.attempt("produce", "events", "--print-offsets", seconds=3, stdin=lines)
+            acknowledged += len(done.stdout.splitlines())
+            return done.returncode != 0 and "disk" in done.stderr.lower()
+        wait_until(is_refused, PATIENCE, "a full disk")
+        wait_until(lambda: causes(cluster) >= {"disk_full", "bucket_failing"}, PATIENCE, "status to say why", 0.2)
+        self.assertEqual(listed_offset(cluster, "events", raw_kafka.EARLIEST_LOCAL), 0)
+
+        self.bucket.set_faults()
+        await_tiered(cluster, "events")
+        produce(cluster, "events", ["there is room again"])
+        offsets = consume(cluster, "events", "--format", r"%o\n")
+        self.assertEqual(offsets, [str(offset) for offset in range(len(offsets))])
+        self.assertGreater(len(offsets), acknowledged)
+
+    def test_a_slow_bucket_holds_up_no_other_partition_and_short_fetches_get_its_records(self):
+        cluster = self.start("object_storage.chunk_age_ms=200")
+        cluster.create("remote", *tiered(100))
+        cluster.create("local")
+        produce(cluster, "remote", sent := values(50))
+        produce(cluster, "local", ["on the disk"])
+        await_tiered(cluster, "remote")
+
+        self.bucket.set_faults(held=True, only=["get"])
+        answers = raw_kafka.fetch(cluster.port("kafka"), ["remote", "local"], max_wait_ms=500)
+        self.assertEqual(answers["remote"], raw_kafka.Fetched(error=0, batches=b""))
+        self.assertIn(b"on the disk", answers["local"].batches)
+
+        cluster.restart(1)  # which ends the download
+        self.bucket.set_faults(delay_s=2, only=["get"])
+        with Reader(cluster, "remote", {"fetch.wait.max.ms": 500}) as reader:
+            self.assertEqual(reader.read(len(sent)), sent)
+        self.assertLessEqual(cluster.requests("gets"), 2 * len(self.chunks(cluster, "remote")))  # a footer and a block
+
+    def test_verify_names_a_deleted_and_a_flipped_chunk_and_no_reader_skips_them(self):
+        cluster = self.start("object_storage.chunk_age_ms=200")
+        cluster.create("events", *tiered(100))
+        sent = [f"part {number}: {value}" for number, value in enumerate(values(5))]
+        for value in sent:
+            produce(cluster, "events", [value])
+            await_tiered(cluster, "events")
+        await_upload(cluster.json)
+        _, deleted, _, flipped, _ = self.chunks(cluster, "events")
+        sound = {key: self.bucket.read(key) for key in (deleted, flipped)}
+        self.bucket.delete(deleted)
+        self.bucket.flip_bit(flipped, at=500)
+
+        faults = json.loads(cluster.attempt("bucket", "verify", "-o", "json").stdout)["faults"]
+        self.assertCountEqual([(f"{PREFIX}/{one['key']}", one["topic"], one["base_offset"]) for one in faults],
+                              [(deleted, "events", 1), (flipped, "events", 3)])
+        with Reader(cluster, "events") as reader:
+            for key, readable in ((deleted, 1), (flipped, 3)):
+                reader.read(readable)
+                stopped = cluster.attempt("consume", "events", seconds=1)
+                self.assertNotEqual(stopped.returncode, 0)
+                self.assertEqual(stopped.stdout.splitlines(), sent[:len(stopped.stdout.splitlines())])
+                reader.poll()
+                self.assertEqual(reader.values, sent[:readable])
+                self.bucket.write(key, sound[key])
+            self.assertEqual(reader.read(len(sent)), sent)
+        self.assertTrue(cluster.json("bucket", "verify")["sound"])
+
+    def test_after_an_erasure_no_object_holds_a_deleted_record_and_all_others_are_restored(self):
+        cluster = self.start()  # by default a chunk is cut after an hour, so tails hold most records
+        cluster.create("purged")
+        cluster.create("trimmed")
+        cluster.create("tiered", *tiered(100))
+        cluster.create("compacted", "cleanup.policy=compact", "delete.retention.ms=100")
+        for topic in ("purged", "trimmed", "tiered"):
+            produce(cluster, topic, [f"secret of {topic}", f"kept in {topic}"])  # one batch
+        keyed = ("--key-separator", "=", "--null-values")
+        produce(cluster, "compacted", ["replaced=secret of compacted", "secret key=value"], *keyed)
+        await_tiered(cluster, "tiered")
+        await_upload(cluster.json)
+        secrets = ["secret key", *(f"secret of {topic}" for topic in ("purged", "trimmed", "tiered", "compacted"))]
+        self.assertEqual([secret for secret in secrets if not self.holders(secret)], [])
+
+        cluster.do("topic", "delete", "purged", "--purge")
+        for topic in ("trimmed", "tiered"):
+            cluster.do("topic", "trim", topic, "--partition", 0, "--before", 1)
+        produce(cluster, "compacted", ["secret key=", "replaced=kept"], *keyed)
+        await_cleaned(cluster, "compacted")
+        kept = {topic: records(cluster, topic) for topic in ("trimmed", "tiered", "compacted")}
+        self.assertEqual([len(some) for some in kept.values()], [1, 1, 1])
+        cluster.do("bucket", "erase")
+        self.assertEqual({secret: self.holders(secret) for secret in secrets}, {secret: [] for secret in secrets})
+
+        cluster.kill(1)
+        restored = self.start()
+        restored.plan()
+        restored.apply("--rehearse")
+        self.assertEqual({topic: records(restored, topic) for topic in kept}, kept)
+
+    def test_uploads_go_on_while_credentials_expire_and_no_log_shows_them(self):
+        def expire_web_identity():
+            self.bucket.rotate_web_token()
+            self.bucket.expire_keys()
+        for credentials, rotate in (("file", self.bucket.rotate_credentials_file),
+                                    ("web_identity", expire_web_identity)):
+            rotate()
+            cluster = self.start(credentials=credentials)
+            cluster.create("events")
+            for value in values(3):
+                await_upload(cluster.json)
+                rotate()
+                produce(cluster, "events", [value])
+                await_upload(cluster.json)
+                self.assertTrue(self.holders(value), credentials)
+            shown = cluster.do("bucket", "status") + cluster.do("config", "list") + cluster.members[1].log.read_text()
+            hidden = [text for key in list(self.bucket.identities.keys.values()) for text in (key.secret, key.token)]
+            self.assertEqual([text for text in (*hidden, self.bucket.identities.web_token) if text and text in shown],
+                             [])
+            cluster.stop()
+
+    def test_a_wrong_bucket_key_or_region_is_named_and_the_node_serves_on(self):
+        wrong_key = self.bucket.folder / "wrong-key"
+        wrong_key.write_text(self.bucket.credentials_file.read_text().replace(self.bucket.secret_key, "mistyped"))
+        mistakes = {"object_storage.url=s3://mistyped/logs": "mistyped.*object_storage.url",
+                    f"object_storage.credentials_file={wrong_key}": "secret",
+                    "object_storage.region=eu-west-3": f"object_storage.region.*{self.bucket.region}"
+                                                       f"|{self.bucket.region}.*object_storage.region"}
+        cluster = None
+        for mistake, message in mistakes.items():
+            if cluster is None:
+                cluster = self.start(mistake)
+                cluster.settings.remove(mistake)
+                cluster.create("events")
+            else:
+                cluster.stop()
+                cluster.start(settings=[mistake])
+            produce(cluster, "events", [mistake])
+            (node,) = await_backup(cluster.json, lambda status: status["nodes"][0]["problem"], mistake)["nodes"]
+            self.assertRegex(node["problem"], message)
+            wait_until(lambda cluster=cluster: "bucket_failing" in causes(cluster), PATIENCE, "a warning", 0.2)
+        self.assertEqual(self.bucket.objects(), {})
+
+        cluster.stop()
+        cluster.start(settings=QUICK_CHUNKS)
+        await_chunks(cluster.json)
+        self.assertEqual([mistake for mistake in mistakes if not self.holders(mistake)], [])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,42 @@
+"""The loss of all disks and the restore from the bucket, for the test suite and for the run with stock clients."""
+
+import time
+from collections.abc import Callable
+from typing import Any
+
+from tests.fixture.backups import await_upload, now_ms
+from tests.lived_in.cluster import LivedInCluster
+from tests.lived_in.feature import expect_equal
+
+MOST_LOST_SECONDS = 30
+
+
+def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], None] = lambda: None) -> float:
+    """The producers keep running, and `on_empty` is called just before the restore. Returns how many seconds the plan
+    says are lost: the next comparison demands all earlier records."""
+    plan_file = str(cluster.folder / "plan.json")
+    for feature in cluster.features:
+        feature.on_positions_kept()
+    promised_ms = await_upload(cluster.json, positions=True)
+    with cluster.consumers_stopped():
+        cluster.kill(*cluster.members)
+        killed_ms, killed_at = now_ms(), time.monotonic()
+        cluster.wipe(*cluster.members)
+        cluster.start()
+
+        plan = cluster.json("cluster", "restore", "--save", plan_file)
+        _check_plan(plan, max(promised_ms, killed_ms - 1000 * MOST_LOST_SECONDS))
+        lost_seconds: float = (killed_ms - plan["complete_ms"]) / 1000
+        cluster.accept_loss(killed_at - lost_seconds, tears_transactions=True)
+        on_empty()
+        cluster.do("cluster", "restore", "--apply", plan_file, "--force")  # the owner wrote within the last minute
+        cluster.await_caught_up()
+    return lost_seconds
+
+
+def _check_plan(plan: Any, least_complete_ms: int) -> None:
+    missing = [f"{topic['name']}/{one['partition']} lacks {one['missing']}"
+               for topic in plan["topics"] for one in topic["partitions"] if one["missing"]]
+    expect_equal(missing + plan["warnings"], [], "the plan's warnings")
+    if plan["complete_ms"] < least_complete_ms:
+        raise AssertionError(f"the backup is complete up to {least_complete_ms - plan['complete_ms']} ms too early")
