@@ -10,7 +10,7 @@
 namespace jangada::server::backup {
 namespace {
 
-constexpr size_t kReadsAtOnce = 8;
+constexpr size_t kPartitionsAtOnce = 8;
 constexpr size_t kReadBytes = 1 << 20;
 
 }  // namespace
@@ -41,7 +41,7 @@ void TailCollector::Collect(const TailOrder& order, Callback<ShardTail> done) {
   std::ranges::rotate(readers, std::ranges::lower_bound(readers, first_reader_, {}, &Led::group));
   const size_t count = readers.size();
   RunInLanes(
-      host_.shard(), count, kReadsAtOnce,
+      host_.shard(), count, kPartitionsAtOnce,
       [this, readers = std::move(readers)](size_t i, Callback<Status> read) {
         ReadRecords(readers[i], std::move(read));
       },

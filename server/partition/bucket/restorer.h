@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/bucket/chunk_reader.h"
+#include "server/cluster/backup_state.h"
 #include "server/partition/partition_core.h"
 
 namespace jangada::server {

@@ -60,10 +60,9 @@ bool Redriver::Check(OffsetRange offsets) {
   const std::optional<BatchWindow::Stretch> stretch = window_.Find(offsets.first);
   if (!stretch) {
     core_.read({.offset = offsets.first, .max_bytes = kRedriveReadBytes},
-               core_.IfAlive([this, go_on, first = offsets.first](Result<FetchResult> read) {
-                 const bool is_read = read.ok();
-                 if (is_read) window_.Fill(*std::move(read), first);
-                 go_on(is_read && window_.Find(first));
+               core_.IfAlive([this, go_on, first = offsets.first](const Result<FetchResult>& read) {
+                 if (read.ok()) window_.Fill(*read, first);
+                 go_on(read.ok() && window_.Find(first));
                }));
     return false;
   }

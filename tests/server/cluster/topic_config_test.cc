@@ -135,7 +135,8 @@ TEST(TopicConfigTest, BadValueIsRefusedWithWhatWouldBeRight) {
                                                         {"min.cleanable.dirty.ratio", "50%"},
                                                         {"preallocate", "yes"},
                                                         {"compression.type", "brotli"},
-                                                        {"remote.storage.enable", "true"},
+                                                        {"remote.storage.enable", "yes"},
+                                                        {"local.retention.ms", "-3"},
                                                         {"min.insync.replicas", "0"},
                                                         {"producer.id.expiration.ms", "0"}}) {
     const Status status = ValidateTopicConfig(key, value);
@@ -193,6 +194,27 @@ TEST(TopicConfig, NoMoreThanAMajorityCanBeAskedToBeInSync) {
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().code, ErrorCode::kInvalidArgument);
   EXPECT_NE(refused.error().message.find("set at most 2"), std::string::npos) << refused.error();
+}
+
+TEST(TopicConfig, TieringNeedsItsFeatureLevelAndNoCompaction) {
+  const std::map<std::string, std::string> tiered = {{"remote.storage.enable", "true"},
+                                                     {"local.retention.ms", "5"},
+                                                     {"local.retention.bytes", "-2"}};
+  const TopicConfig config = ParseTopicConfig(tiered).value();
+  EXPECT_TRUE(config.tiers);
+  EXPECT_EQ(config.local_retention_ms, 5);
+  EXPECT_EQ(config.local_retention_bytes, -1);
+  EXPECT_FALSE(CheckClusterKnowsConfigs(tiered, kBucketFeatureLevel - 1).ok());
+  EXPECT_TRUE(CheckClusterKnowsConfigs(tiered, kBucketFeatureLevel).ok());
+  EXPECT_FALSE(CheckSettingsAgree(tiered, {{"cleanup.policy", "compact"}}).ok());
+  EXPECT_FALSE(
+      CheckSettingsAgree({{"cleanup.policy", "compact"}}, {{"remote.storage.enable", "true"}})
+          .ok());
+}
+
+TEST(TopicConfig, ALocalRetentionThatWasStoredAsAnyTextMeansTheDefault) {
+  const auto stored = ValidOverrides({{"local.retention.ms", "soon"}});
+  EXPECT_EQ(ParseTopicConfig(stored).value().local_retention_ms, -1);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 # tests of server/controller
 jangada_test(controller_state_test
-  SOURCES controller_machine_test.cc feature_level_test.cc apply_record_test.cc compaction_test.cc placement_test.cc records_test.cc
+  SOURCES controller_machine_test.cc feature_level_test.cc apply_record_test.cc backup_changes_test.cc compaction_test.cc placement_test.cc records_test.cc
   LIBS jangada_controller jangada_controller_records)
 jangada_test(controller_decisions_test
   SOURCES admit_peer_test.cc bootstrap_test.cc liveness_test.cc membership_driver_test.cc

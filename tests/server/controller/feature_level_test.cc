@@ -44,7 +44,8 @@ const std::map<std::string, int>& FirstFields() {
       {"Security", 4},       {"StartCompaction", 2},
       {"Quota", 4},          {"AlterQuotas", 1},
       {"RestoreCluster", 1}, {"Queue", 5},
-      {"AlterQueue", 8},
+      {"AlterQueue", 8},     {"Backup", 7},
+      {"ChangeBackup", 4},
   };
   return numbers;
 }

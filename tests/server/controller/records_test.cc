@@ -57,7 +57,12 @@ std::vector<record::Body> EveryKind() {
                           {"orders"},
                           {{"a", "b"}, {"c", std::nullopt}},
                           12,
-                          -2}}};
+                          -2}},
+      record::ChangeBackup{
+          {BackupChange::Kind::kRestore,
+           {MakeUuid(12), 2, 1, true, 4, 3, RestoreState{1, 9, 8, 7, 20, 100, true, true, true}},
+           "image",
+           "key"}}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

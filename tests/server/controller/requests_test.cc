@@ -38,7 +38,8 @@ TEST(Requests, EveryKindSurvivesItsBytesAndMutilatedOnesAreRefused) {
       request::CreateTransactionsTopic{{}, MakeUuid(10), 16},
       request::AlterQuotas{{}, {{.entity = {.user = ""}, .produce = 5}}},
       request::StartCompaction{{}, "t"},
-      request::AlterQueue{{}, {.name = "q", .topics = {"t"}, .configs = alter.changes}}};
+      request::AlterQueue{{}, {.name = "q", .topics = {"t"}, .configs = alter.changes}},
+      request::ChangeBackup{{}, {.state = {.restore = RestoreState{.until_ms = 5}}, .image = "i"}}};
   ASSERT_EQ(requests.size(), std::variant_size_v<request::Request>);
   for (size_t i = 0; i < requests.size(); ++i) {
     ASSERT_EQ(requests[i].index(), i);

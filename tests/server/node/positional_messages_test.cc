@@ -159,7 +159,11 @@ TEST(PositionalMessages, RequestsToTheControllerRoundTrip) {
   constexpr size_t kKindsBeforeQueues = 21;
   EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKindsBeforeQueues>()), 0xbc7c7d25U)
       << kFrozen;
-  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKinds>()), 0x01742f29U) << kFrozen;
+  constexpr size_t kKindsBeforeBackups = 22;
+  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKindsBeforeBackups>()),
+            0x01742f29U)
+      << kFrozen;
+  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKinds>()), 0x0U) << kFrozen;
   EXPECT_EQ(ExpectRoundTrips<request::Answer>(), 0x7eadb692U) << kFrozen;
 }
 
