@@ -52,6 +52,6 @@ jangada_library(jangada_s3_address SOURCES objects/s3_address.cc PUBLIC jangada_
 jangada_library(jangada_s3
   SOURCES objects/credential_cache.cc objects/credential_sources.cc objects/credentials_file.cc objects/http_loop.cc
     objects/request_slots.cc objects/s3_client.cc objects/s3_documents.cc objects/s3_errors.cc objects/s3_operations.cc
-    objects/s3_probe.cc objects/s3_signer.cc objects/s3_store.cc
+    objects/s3_probe.cc objects/s3_signer.cc objects/s3_store.cc objects/s3_upload.cc
   PUBLIC jangada_s3_address
   PRIVATE CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml Threads::Threads)

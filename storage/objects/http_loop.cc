@@ -161,7 +161,8 @@ HttpReply TakeReply(Transfer& transfer, CURLcode outcome) {
   int64_t status = 0;
   curl_easy_getinfo(transfer.easy.get(), CURLINFO_RESPONSE_CODE, &status);
   reply.status = static_cast<int>(status);
-  for (const char* name : {"content-range", "date", "etag", "x-amz-bucket-region"}) {
+  for (const char* name :
+       {"content-range", "date", "etag", "x-amz-bucket-region", "x-amz-checksum-crc32c"}) {
     curl_header* header = nullptr;
     if (curl_easy_header(transfer.easy.get(), name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK) {
       reply.headers[name] = header->value;

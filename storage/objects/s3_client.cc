@@ -13,9 +13,10 @@
 namespace jangada::storage {
 namespace {
 
-constexpr size_t kHashSliceBytes = 256 << 10;  // half a millisecond, then other transfers advance
-constexpr size_t kMaxListingBytes = 8 << 20;   // 1,000 keys of 1,024 bytes, percent-encoded
-constexpr int64_t kLongestBackoff = 50;        // times the first
+constexpr size_t kHashSliceBytes =
+    256 << 10;  // half a millisecond of MD5, then other transfers advance
+constexpr size_t kMaxListingBytes = 8 << 20;  // 1,000 keys of 1,024 bytes, percent-encoded
+constexpr int64_t kLongestBackoff = 50;       // times the first
 constexpr int64_t kSlowDownFactor = 5;
 constexpr int64_t kNotableSkewSeconds = 240;  // Amazon allows 15 minutes, others 5
 
@@ -43,7 +44,7 @@ struct S3Client::Call {
   Callback<Result<HttpReply>> done;
   RequestSlots::Lane lane = RequestSlots::kReads;
 
-  std::optional<Md5> md5;
+  std::optional<BodyChecksum> checksum;
   size_t hashed_parts = 0;
   size_t hashed_of_part = 0;
 
@@ -78,7 +79,8 @@ void S3Client::Send(S3Request request, Callback<Result<HttpReply>> done) {
 }
 
 void S3Client::Hash(CallPtr call) {
-  Md5& md5 = call->md5 ? *call->md5 : call->md5.emplace();
+  BodyChecksum& checksum =
+      call->checksum ? *call->checksum : call->checksum.emplace(call->request.checksum);
   const std::vector<Bytes>& parts = call->request.body;
   for (size_t room = kHashSliceBytes; call->hashed_parts < parts.size();) {
     if (room == 0) {
@@ -86,15 +88,15 @@ void S3Client::Hash(CallPtr call) {
     }
     const std::string_view part = parts[call->hashed_parts].view();
     const std::string_view slice = part.substr(call->hashed_of_part, room);
-    md5.Add(slice);
+    checksum.Add(slice);
     room -= slice.size();
     call->hashed_of_part += slice.size();
     if (call->hashed_of_part < part.size()) continue;
     ++call->hashed_parts;
     call->hashed_of_part = 0;
   }
-  if (call->request.has_wrong_checksum) md5.Add("more");
-  call->request.headers["content-md5"] = md5.Finish();
+  if (call->request.has_wrong_checksum) checksum.Add("more");
+  call->request.headers.merge(checksum.Finish());
   Try(std::move(call));
 }
 

@@ -1,6 +1,6 @@
-// S3Client: carries a request to its end. It waits for a slot, computes Content-MD5, signs each try
-// and repeats it with back-off and jitter. A request keeps its slot while it backs off, so a bucket
-// that throttles gets fewer requests. Runs on the loop's thread.
+// S3Client: carries a request to its end. It waits for a slot, computes the checksum, signs each
+// try and repeats it with back-off and jitter. A request keeps its slot while it backs off, so a
+// bucket that throttles gets fewer requests. Runs on the loop's thread.
 #pragma once
 
 #include <array>
@@ -36,6 +36,11 @@ class S3Client {
 
   const S3Address& address() const { return address_; }
 
+  /// What s3_upload.h has learned of the server.
+  enum class CrcSupport : uint8_t { kUnknown, kBeingTested, kChecked, kUnchecked };
+  CrcSupport crc_support() const { return crc_support_; }
+  void set_crc_support(CrcSupport support) { crc_support_ = support; }
+
  private:
   struct Call;
   using CallPtr = std::unique_ptr<Call>;
@@ -55,6 +60,7 @@ class S3Client {
   CredentialCache credentials_;
   RequestSlots slots_;
   Random jitter_;
+  CrcSupport crc_support_ = CrcSupport::kUnknown;
   int64_t clock_offset_s_ = 0;                               // the bucket's clock minus ours
   std::array<uint64_t, RequestSlots::kLanes> answers_ = {};  // tries that the bucket has served
 };

@@ -67,7 +67,8 @@ std::optional<Setback> AsAnswer(const Refusal& refusal) {
     return Setback{Remedy::kAnswer,
                    {ErrorCode::kDataCorrupt, object + " ends before the bytes that are needed"}};
   }
-  if (request.has_wrong_checksum && refusal.Is({"BadDigest", "InvalidDigest"})) {
+  if (request.has_wrong_checksum &&
+      refusal.Is({"BadDigest", "InvalidDigest", "XAmzContentChecksumMismatch"})) {
     return Setback{Remedy::kAnswer, {ErrorCode::kDataCorrupt, object + " fails its checksum"}};
   }
   return std::nullopt;
@@ -134,7 +135,8 @@ std::optional<Setback> AsPassing(const Refusal& refusal) {
   // A 409 says that another write to the key was under way; a bad digest, that bytes changed on
   // their way. A 200 holds an error, or a listing that is cut off.
   const bool may_pass = (status >= 500 && status != 501) || status == 408 || status == 409 ||
-                        refusal.Is({"RequestTimeout", "BadDigest", "IncompleteBody"}) ||
+                        refusal.Is({"RequestTimeout", "IncompleteBody", "BadDigest",
+                                    "XAmzContentChecksumMismatch"}) ||
                         (status <= 299 && !refusal.error.code.empty());
   if (may_pass) {
     return Setback{Remedy::kRetry,

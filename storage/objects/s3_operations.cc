@@ -6,6 +6,7 @@
 #include "base/invalid.h"
 #include "base/printable.h"
 #include "storage/objects/s3_documents.h"
+#include "storage/objects/s3_upload.h"
 
 namespace jangada::storage::s3 {
 namespace {
@@ -111,9 +112,7 @@ void Put(S3Client& client, PutObject put, Callback<Status> done) {
   S3Request request{
       .kind = S3Request::Kind::kPut, .key = std::move(put.key), .body = std::move(put.parts)};
   if (put.if_absent) request.headers["if-none-match"] = "*";
-  client.Send(std::move(request), [done = std::move(done)](const Result<HttpReply>& reply) mutable {
-    done(reply.ok() ? Status() : reply.error());
-  });
+  Upload(client, std::move(request), std::move(done));
 }
 
 void Get(S3Client& client, GetObject get, Callback<Result<Bytes>> done) {

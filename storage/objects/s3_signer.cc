@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/crc32c.h"
 
 namespace jangada::storage {
 namespace {
@@ -102,23 +103,35 @@ std::string EncodeQuery(const std::map<std::string, std::string>& parameters) {
   return query;
 }
 
-bool Md5::IsAvailable() {
+bool BodyChecksum::IsAvailable() {
   Digest digest;
   return EVP_Digest("", 0, digest.bytes.data(), &digest.size, EVP_md5(), nullptr) == 1;
 }
 
-Md5::Md5() : context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
-  CHECK(context_ != nullptr && EVP_DigestInit_ex(context_.get(), EVP_md5(), nullptr) == 1);
+BodyChecksum::BodyChecksum(S3Request::Checksum kind) : md5_(nullptr, EVP_MD_CTX_free) {
+  if (kind != S3Request::Checksum::kMd5) return;
+  md5_.reset(EVP_MD_CTX_new());
+  CHECK(md5_ != nullptr && EVP_DigestInit_ex(md5_.get(), EVP_md5(), nullptr) == 1);
 }
 
-void Md5::Add(std::string_view bytes) {
-  CHECK(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1);
+void BodyChecksum::Add(std::string_view bytes) {
+  if (md5_) {
+    CHECK(EVP_DigestUpdate(md5_.get(), bytes.data(), bytes.size()) == 1);
+  } else {
+    crc_ = ExtendCrc32c(crc_, bytes);
+  }
 }
 
-std::string Md5::Finish() {
+std::map<std::string, std::string> BodyChecksum::Finish() {
+  if (!md5_) {
+    std::string big_endian;
+    for (const int shift : {24, 16, 8, 0}) big_endian += static_cast<char>(crc_ >> shift);
+    // A bucket with Object Lock wants the second header where Content-MD5 is missing.
+    return {{kCrc32cHeader, Base64(big_endian)}, {"x-amz-sdk-checksum-algorithm", "CRC32C"}};
+  }
   Digest digest;
-  CHECK(EVP_DigestFinal_ex(context_.get(), digest.bytes.data(), &digest.size) == 1);
-  return Base64(digest.ToString());
+  CHECK(EVP_DigestFinal_ex(md5_.get(), digest.bytes.data(), &digest.size) == 1);
+  return {{"content-md5", Base64(digest.ToString())}};
 }
 
 }  // namespace jangada::storage

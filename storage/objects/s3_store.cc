@@ -37,7 +37,7 @@ struct S3Store::Impl {
 
 Result<std::unique_ptr<S3Store>> S3Store::Open(S3Options options) {
   TRY_ASSIGN(S3Address address, ResolveS3Address(options));
-  if (!Md5::IsAvailable()) {
+  if (!BodyChecksum::IsAvailable()) {
     return Error{ErrorCode::kFailedPrecondition,
                  "object_storage.url: uploads need MD5 as their checksum; allow it in OpenSSL's "
                  "configuration."};

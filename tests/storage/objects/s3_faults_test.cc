@@ -79,6 +79,53 @@ TEST_F(S3Faults, ALargeUploadBeginsAgainAtItsFirstByte) {
   EXPECT_TRUE(bucket_.Read({"k"}) == first + second);
 }
 
+TEST_F(S3Faults, LargeUploadsUseCrc32cOnlyWhileTheServerChecksIt) {
+  const std::string large(256 << 10, 'x');
+  const int64_t with_md5 = server_.Count("with_md5");
+  server_.SetFaults(R"({"checks_crc32c": true})");
+  ASSERT_EQ(Told(bucket_.Put("first", large)), "ok");
+  server_.FailNext("flip");
+  ASSERT_EQ(Told(bucket_.Put("second", large)), "ok");
+  EXPECT_TRUE(bucket_.Read({"second"}) == large);
+  EXPECT_EQ(bucket_.store().counters().puts, 4U);  // with the test and the damaged try
+  EXPECT_EQ(server_.Count("with_md5"), with_md5);
+
+  server_.SetFaults("{}");
+  server_.FailNext("flip");
+  ASSERT_EQ(Told(bucket_.Put("third", large)), "ok");
+  EXPECT_TRUE(bucket_.Read({"third"}) == large);
+}
+
+TEST_F(S3Faults, AServerThatAcceptsAWrongCrc32cGetsMd5) {
+  const std::string large(256 << 10, 'x');
+  ASSERT_EQ(Told(bucket_.Put({"conditional", {Bytes(large)}, true})), "ok");  // tests nothing
+  for (const char* key : {"first", "second"}) {
+    server_.FailNext("flip");
+    ASSERT_EQ(Told(bucket_.Put(key, large)), "ok");
+    EXPECT_TRUE(bucket_.Read({key}) == large);
+  }
+  EXPECT_EQ(bucket_.store().counters().puts, 5U);
+  EXPECT_THAT(bucket_.Keys({}), ElementsAre("conditional", "first", "second"));
+}
+
+TEST_F(S3Faults, AServerThatDeniesCrc32cIsTestedOnce) {
+  server_.FailNext("denied");
+  for (const char* key : {"first", "second"}) {
+    ASSERT_EQ(Told(bucket_.Put(key, std::string(256 << 10, 'x'))), "ok");
+  }
+  EXPECT_EQ(bucket_.store().counters().puts, 3U);
+}
+
+TEST_F(S3Faults, PlainHttpBeyondLoopbackAlwaysGetsMd5) {
+  options_.proxy = StartProxy(server_);
+  options_.endpoint = "http://s3.invalid";
+  S3UnderTest bucket(options_);
+  server_.SetFaults(R"({"checks_crc32c": true})");
+  const int64_t with_md5 = server_.Count("with_md5");
+  ASSERT_EQ(Told(bucket.Put("k", std::string(256 << 10, 'x'))), "ok");
+  EXPECT_EQ(server_.Count("with_md5"), with_md5 + 1);
+}
+
 TEST_F(S3Faults, AConditionalPutWhoseAnswerIsLostFindsItsOwnObject) {
   server_.FailNext("lost_answer");
   EXPECT_THAT(Told(bucket_.Put({"k", {Bytes("v")}, true})), StartsWith("ALREADY_EXISTS"));
