@@ -23,6 +23,8 @@ constexpr int64_t kIdleConnections = 32;
 constexpr int64_t kStallBytesPerSecond = 1 << 10;
 constexpr int64_t kTransferBufferBytes = 256 << 10;  // fewer system calls than libcurl's 16 KiB
 constexpr int64_t kAuthoritiesCacheSeconds = 60;     // a replaced ca_file counts after this
+/// From this size on, a round trip is worth learning of a refusal before the body is sent.
+constexpr int64_t kExpectContinueBytes = 1 << 20;
 
 template <auto kFree>
 struct CurlFree {
@@ -83,7 +85,11 @@ void SetRequest(Transfer& transfer) {
   curl_easy_setopt(easy, CURLOPT_URL, request.url.c_str());
   curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);  // the signature covers the path
   curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request.method.c_str());
-  curl_slist* headers = nullptr;
+  curl_off_t size = 0;
+  for (const Bytes& part : request.body) size += static_cast<curl_off_t>(part.size());
+  // Without a value it keeps libcurl from sending the header.
+  curl_slist* headers =
+      size < kExpectContinueBytes ? curl_slist_append(nullptr, "Expect:") : nullptr;
   for (const auto& [name, value] : request.headers) {
     headers = curl_slist_append(headers, (name + ": " + value).c_str());
     CHECK(headers != nullptr);
@@ -91,8 +97,6 @@ void SetRequest(Transfer& transfer) {
   transfer.headers.reset(headers);
   curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
   if (request.method == "PUT" || request.method == "POST") {
-    curl_off_t size = 0;
-    for (const Bytes& part : request.body) size += static_cast<curl_off_t>(part.size());
     curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
     curl_easy_setopt(easy, CURLOPT_INFILESIZE_LARGE, size);
     curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, std::min(size, kTransferBufferBytes));

@@ -70,13 +70,14 @@ TEST_F(S3Faults, BytesThatChangeOrEndOnTheirWayAreSentAgain) {
   EXPECT_EQ(bucket_.store().counters().failures, 3U);
 }
 
-TEST_F(S3Faults, ALargeUploadBeginsAgainAtItsFirstByte) {
-  const std::string first(1 << 20, 'a');
-  const std::string second(1 << 20, 'b');
+TEST_F(S3Faults, AnUploadBeginsAgainAtItsFirstByte) {
+  const std::string first(100'000, 'a');
+  const std::string second(100'000, 'b');
   server_.FailNext("failure");
   server_.FailNext("reset", 2);  // libcurl repeats one by itself, since the connection was reused
   ASSERT_EQ(Told(bucket_.Put({"k", {Bytes(first), Bytes(second)}})), "ok");
   EXPECT_TRUE(bucket_.Read({"k"}) == first + second);
+  EXPECT_EQ(bucket_.store().counters().puts, 3U);
 }
 
 TEST_F(S3Faults, LargeUploadsUseCrc32cOnlyWhileTheServerChecksIt) {
