@@ -4,6 +4,8 @@ import json
 import subprocess
 import unittest
 
+from confluent_kafka import KafkaError
+
 from tests.backup import raw_kafka
 from tests.backup.case import (
     PREFIX,
@@ -98,13 +100,13 @@ class BucketFaultsTest(BucketCase):
         faults = json.loads(cluster.attempt("bucket", "verify", "-o", "json").stdout)["faults"]
         self.assertCountEqual([(f"{PREFIX}/{one['key']}", one["topic"], one["base_offset"]) for one in faults],
                               [(deleted, "events", 1), (flipped, "events", 3)])
-        with Reader(cluster, "events") as reader:
+        with Reader(cluster, "events", tolerates=KafkaError.INVALID_MSG) as reader:  # Kafka's CORRUPT_MESSAGE
             for key, readable in ((deleted, 1), (flipped, 3)):
                 reader.read(readable)
+                reader.await_error(readable)
                 stopped = cluster.attempt("consume", "events", seconds=1)
                 self.assertNotEqual(stopped.returncode, 0)
                 self.assertEqual(stopped.stdout.splitlines(), sent[:len(stopped.stdout.splitlines())])
-                reader.poll()
                 self.assertEqual(reader.values, sent[:readable])
                 self.bucket.write(key, sound[key])
             self.assertEqual(reader.read(len(sent)), sent)

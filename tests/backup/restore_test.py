@@ -139,7 +139,7 @@ class RestoreTest(BucketCase):
         await_rounds(former, 10)
         self.assertEqual(former.requests("puts", "deletes"), 0)
         self.assertEqual(listed_offset(former, "events", raw_kafka.EARLIEST_LOCAL), 50)
-        self.assertEqual(len(consume(former, "events")), 100)
+        self.assertEqual(len(consume(former, "events")), 64)  # so the index has pages
         self.assertEqual(consume(owner, "kept"), sent)
 
     def test_a_restore_from_copied_folders_only_reads_its_backup(self):
@@ -234,7 +234,7 @@ class RequestsTest(BucketCase):
             downloaded = rehearsal.requests("downloaded_bytes")
             self.assertEqual(consume(rehearsal, "events"), sent)
             rehearsal.stop()
-        self.assertGreater(len(self.chunks(source, "events")), 100)
+        self.assertGreater(len(self.chunks(source, "events")), 64)  # so the index has pages
         # The number of recent tails varies from one restore to the next.
         self.assertLess(requests[1], 1.5 * requests[0] + 20, requests)
         self.assertLess(downloaded, sum(map(len, sent)) / 10)

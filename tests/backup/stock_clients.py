@@ -7,7 +7,7 @@ import confluent_kafka
 
 from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
 from tests.fixture.backups import PATIENCE
-from tests.fixture.local_cluster import Cluster
+from tests.fixture.local_cluster import Cluster, wait_until
 
 
 def connection(cluster: Cluster) -> dict[str, Any]:
@@ -31,7 +31,11 @@ def flush(sender: confluent_kafka.Producer) -> None:
 class Reader:
     """Reads partition 0 of a topic from offset 0, or with a `group` from that group's offset."""
 
-    def __init__(self, cluster: Cluster, topic: str, settings: dict[str, Any] | None = None, group: str = "") -> None:
+    def __init__(self, cluster: Cluster, topic: str, settings: dict[str, Any] | None = None, group: str = "",
+                 tolerates: int | None = None) -> None:
+        """`tolerates`: the code of an error after which the application polls on."""
+        self._tolerates = tolerates
+        self._error_offset = -1
         self.offsets: list[int] = []
         self.values: list[str] = []
         self.consumer = confluent_kafka.Consumer({
@@ -49,13 +53,19 @@ class Reader:
         call_or_abandon(self.consumer.close, CLOSE_SECONDS)
 
     def poll(self, seconds: float = 0.1) -> None:
-        """Takes at most one record. Raises each error that librdkafka shows to an application."""
+        """Takes at most one record. Raises the other errors that librdkafka shows to an application."""
         if (message := self.consumer.poll(seconds)) is None:
+            return
+        if message.error() and message.error().code() == self._tolerates:
+            self._error_offset = message.offset()
             return
         if message.error():
             raise confluent_kafka.KafkaException(message.error())
         self.offsets.append(message.offset())
         self.values.append(message.value().decode())
+
+    def await_error(self, offset: int) -> None:
+        wait_until(lambda: self.poll() or self._error_offset == offset, PATIENCE, f"an error at offset {offset}")
 
     def read(self, count: int) -> list[str]:
         """Until it has so many values in all."""

@@ -23,7 +23,8 @@ from tests.fixture.local_cluster import wait_until
 from tests.fixture.s3_stand_in import StandIn
 
 TIERED, TWIN = "tiered", "twin"
-REMOTE, LOCAL = "only-in-the-bucket", "also-on-the-disks"
+# A replica trims its log in steps of 64 KiB, so it may keep the last records before the border.
+REMOTE, NEAR, LOCAL = "only-in-the-bucket", "near-the-border", "also-on-the-disks"
 SMALL_FETCHES = {"max.partition.fetch.bytes": 20_000}
 
 
@@ -39,9 +40,9 @@ class TieringTest(BucketCase):
         cls.cluster.do("topic", "create", TWIN, "--assignment", "1,2")
         cls.cluster.do("topic", "create", TIERED, "--assignment", "1,2", *(f"--set={one}" for one in tiered(100)))
         producer = stock_clients.producer(cls.cluster, {"transactional.id": "writer", "batch.size": 8000})
-        for replicas in ("1,2", "2,1", "1,2"):  # so the bucket holds several leader epochs
+        for replicas, mark in (("1,2", REMOTE), ("2,1", REMOTE), ("1,2", NEAR)):  # each in a leader epoch of its own
             cls.move(replicas)
-            cls.write(producer, REMOTE)
+            cls.write(producer, mark)
         await_tiered(cls.cluster, TIERED)
         cls.cluster.do("topic", "alter", TIERED, "--set", "local.retention.ms=1d")
         cls.move("2,1")
@@ -130,6 +131,11 @@ class TieringTest(BucketCase):
         def node_3_holds(mark):
             return subprocess.run(["grep", "-rqF", "--exclude=ballast", mark, self.cluster.members[3].data],
                                   timeout=PATIENCE, check=False).returncode == 0
+
+        def has_trimmed():
+            sizes = {one["topic"]: one["bytes"] for one in self.cluster.json("topic", "sizes")["topics"]}
+            return sizes[TIERED] < 0.4 * sizes[TWIN]
+        wait_until(has_trimmed, PATIENCE, "both replicas to trim their logs", 1)
         self.addCleanup(self.move, "2,1")
         self.move("3,2")
         self.assertEqual((node_3_holds(LOCAL), node_3_holds(REMOTE)), (True, False))
