@@ -254,7 +254,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The cluster has a bucket, but backs nothing up."
-          description: "It is a rehearsal, or another cluster has taken the backup over. `jangada bucket status` says which."
+          description: "It may be a rehearsal, or another cluster has taken the backup over. `jangada bucket status` says why."
+
+      - alert: JangadaBackupLacksNodes
+        expr: >-
+          count by (cluster, job, namespace, service) (jangada_ready)
+          - count by (cluster, job, namespace, service) (jangada_backup_uploading) > 0
+        for: 25m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} nodes have no bucket, although others have."
+          description: "The partitions that they lead are not backed up. Set object_storage.url on all nodes."
 
       - alert: JangadaBackupDamaged
         expr: max by (cluster, job, namespace, service) (jangada_backup_faults) > 0

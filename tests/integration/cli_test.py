@@ -6,6 +6,7 @@ The tests of one class share a cluster; each makes topics of its own.
 
 import unittest
 
+from tests.backup.cli_test import BackupCommandsTest
 from tests.integration.cli_cluster_wide import ClusterWideCommandsTest
 from tests.integration.cli_harness import PRINTED, SHAPES
 from tests.integration.cli_login import LoginCommandsTest
@@ -26,7 +27,7 @@ class EveryCommandTest(unittest.TestCase):
 def load_tests(loader, _, __):
     suite = unittest.TestSuite()
     for case in (OneNodeTest, ThreeNodesTest, TransactionCommandsTest, ClusterWideCommandsTest, QueueCommandsTest,
-                 LoginCommandsTest, EveryCommandTest):
+                 LoginCommandsTest, BackupCommandsTest, EveryCommandTest):
         suite.addTests(loader.loadTestsFromTestCase(case))
     return suite
 

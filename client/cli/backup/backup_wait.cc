@@ -68,6 +68,7 @@ Result<v1::DescribeBackupResponse> AwaitBackup(
       if (step.done) return backup;
       obstacle = problems.Report(*backup);
       if (obstacle.empty()) obstacle = step.obstacle;
+      if (obstacle.empty() && context.timeout_given) obstacle = "no progress within --timeout";
       if (obstacle.empty() || step.reached != reached) unhindered_us = NowUs();
       reached = step.reached;
       if (progress.Due()) progress.Show(step.line);

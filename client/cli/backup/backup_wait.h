@@ -38,7 +38,7 @@ struct BackupStep {
 
 /// Asks for the backup's state until `judge` finds the work done or fails, and returns that state.
 /// Each problem of a node is reported once on stderr. kUnavailable, with `advice`: a problem has
-/// held the work up for a minute, or for --timeout.
+/// held the work up for a minute, or the work has not got on within --timeout.
 Result<v1::DescribeBackupResponse> AwaitBackup(
     const Context& context, const std::string& advice,
     const std::function<Result<BackupStep>(const v1::DescribeBackupResponse&)>& judge);

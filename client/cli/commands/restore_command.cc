@@ -40,8 +40,8 @@ Result<int64_t> ParseMoment(const std::string& text) {
 Status PlanRestore(const Context& context, const RestoreOptions& options) {
   if (options.rehearse || options.take_over || options.force || options.skip_damaged) {
     return Invalid(
-        "--rehearse, --take-over, --force and --skip-damaged go with --apply FILE; "
-        "create the plan first, with --save FILE");
+        "--rehearse, --take-over, --force and --skip-damaged go with --apply FILE; create the plan "
+        "first, with --save FILE");
   }
   v1::PlanRestoreRequest request;
   request.set_backup_id(Trimmed(options.backup_id));
@@ -75,16 +75,16 @@ std::string RestoredSentence(const v1::RestorePlan& plan, bool is_rehearsal) {
   for (const v1::RestorePlan::Topic& topic : plan.topics()) partitions += topic.partitions_size();
   return "restored " + Counted(plan.topics_size(), "topic") + " with " +
          Counted(partitions, "partition") +
-         (is_rehearsal ? " as a rehearsal: this cluster backs nothing up until `jangada bucket "
-                         "take-over`"
-                       : "; this cluster owns the backup now, and continues it");
+         (is_rehearsal
+              ? " as a rehearsal: this cluster backs nothing up until `jangada bucket take-over`"
+              : "; this cluster owns the backup now, and continues it");
 }
 
 Status ApplyRestore(const Context& context, const RestoreOptions& options) {
   if (!options.backup_id.empty() || !options.until.empty() || !options.save.empty()) {
     return Invalid(
-        "--apply does what the plan says: give --backup, --until and --save when you "
-        "create the plan");
+        "--apply does what the plan says: give --backup, --until and --save when you create the "
+        "plan");
   }
   if (options.rehearse && options.take_over) {
     return Invalid("a rehearsal takes nothing over: give --rehearse or --take-over");
@@ -108,6 +108,11 @@ Status ApplyRestore(const Context& context, const RestoreOptions& options) {
       AwaitBackup(context, "the restore goes on by itself, and the same command waits for it again",
                   JudgeRestore));
   const bool is_rehearsal = backup.state() == v1::DescribeBackupResponse::READ_ONLY;
+  if (is_rehearsal && !request.rehearse()) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "the cluster is restored, but only reads the backup, as after a rehearsal; run "
+                 "`jangada bucket take-over`"};
+  }
   json::Json document = json::Json::parse(RestorePlanJson(plan));
   document["rehearsal"] = is_rehearsal;
   return Answer(context, json::Document(document), RestoredSentence(plan, is_rehearsal));
@@ -178,13 +183,14 @@ Command RestoreRow() {
       .about = "Restore the backup in a bucket into an empty cluster: create a plan, then apply it",
       .more =
           "The cluster reads the bucket of its own object_storage.url, may have any number of "
-          "nodes, and must have no topics. Without --apply nothing is changed: the plan says "
-          "what comes back and what is missing. A restore brings back all topics, with their "
-          "offsets, and groups, queues, users, ACLs and quotas; editing the plan's list of "
-          "topics changes nothing. The last seconds are lost, their offsets are used again, "
-          "and a transaction over several partitions may be torn. --apply gives up waiting "
-          "when a node's problem holds the restore up for a minute, or for --timeout. It "
-          "asks on a terminal before it takes the backup over; --yes answers beforehand.",
+          "nodes, and must have no topics. Without --apply nothing is changed: the plan says what "
+          "comes back and what is missing. A restore brings back all topics, with their offsets, "
+          "and groups, queues, users, ACLs and quotas; editing the plan's list of topics changes "
+          "nothing. The last seconds are lost, their offsets are used again, and a transaction "
+          "over several partitions may be torn. --apply gives up waiting when a node's problem "
+          "holds the restore up for a minute, or when no further partition serves within "
+          "--timeout. It asks on a terminal before it takes the backup over; --yes answers "
+          "beforehand.",
       .options = OptionsOfRestore(*options),
       .examples = {{"What would come back?", "jangada cluster restore --save plan.json"},
                    {"Restore it", "jangada cluster restore --apply plan.json"},

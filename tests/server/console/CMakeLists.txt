@@ -9,6 +9,7 @@ console_test(api_test)
 console_test(decode_api_test)
 console_test(sign_in_test)
 if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)  # sanitizers see nothing of the page
+  console_test(backup_browser_test)
   console_test(browser_test)
   console_test(closed_browser_test)
   console_test(compaction_browser_test)

@@ -86,13 +86,14 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
      ["CompactionFailing"]),
     (1, {"jangada_compaction_pending_seconds": "3600+60x30"}, ["CompactionBehind"]),
     (3, BACKED_UP, []),
+    (2, BACKED_UP, ["BackupLacksNodes"]),
     (3, BACKED_UP | {"jangada_backup_stalled": "0x27 1x2", "jangada_backup_age_seconds": "5x27 60+60x2"}, []),
-    (1, BACKED_UP | {"jangada_backup_stalled": "0x20 1x9", "jangada_backup_age_seconds": "5x20 60+60x9"},
+    (3, BACKED_UP | {"jangada_backup_stalled": "0x20 1x9", "jangada_backup_age_seconds": "5x20 60+60x9"},
      ["BackupFailing"]),
-    (1, BACKED_UP | {"jangada_backup_age_seconds": "5+30x30"}, ["BackupOld"]),  # the uploads are too slow
+    (3, BACKED_UP | {"jangada_backup_age_seconds": "5+30x30"}, ["BackupOld"]),  # the uploads are too slow
     (3, {"jangada_backup_uploading": ZERO, "jangada_partitions": "6x30"}, ["BackupNotUploading"]),
     (3, {"jangada_backup_uploading": ZERO, "jangada_partitions": ZERO}, []),  # it has no topic yet
-    (1, BACKED_UP | {"jangada_backup_faults": "0x29 2"}, ["BackupDamaged"]),
+    (3, BACKED_UP | {"jangada_backup_faults": "0x29 2"}, ["BackupDamaged"]),
 ]
 
 

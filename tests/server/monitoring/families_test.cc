@@ -99,6 +99,22 @@ TEST(FamiliesTest, ThrottledClientsHaveOneSeriesEachUnlessNamesAreHidden) {
   EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(stats)))), without);
 }
 
+TEST(FamiliesTest, TheBackupHasSeriesOnlyWithABucketAndItsAgeOnlyOnceItIsKnown) {
+  NodeStats stats = Sample(1);
+  EXPECT_THAT(Expose(FamiliesOf(stats)), ::testing::Not(::testing::HasSubstr("\njangada_backup")));
+  stats.backup = BackupStats{.bucket_bytes = 7, .requests = {.lists = 3}};
+  EXPECT_THAT(Expose(FamiliesOf(stats)),
+              ::testing::Not(::testing::HasSubstr("\njangada_backup_age")));
+  stats.backup->age_ms = 2'500;
+  const auto scrape = ParseStrictly(Expose(FamiliesOf(stats)));
+  EXPECT_EQ(scrape.Value("jangada_backup_age_seconds"), 2.5);
+  EXPECT_EQ(scrape.Value("jangada_backup_stored_bytes"), 7);
+  EXPECT_EQ(scrape.Value("jangada_bucket_requests_total{kind=\"list\"}"), 3);
+  EXPECT_THAT(testing::Disagreements(testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/metrics.md"),
+                                     scrape),
+              ::testing::Not(::testing::Contains(::testing::HasSubstr("jangada_b"))));
+}
+
 TEST(FamiliesTest, TheSameFamiliesAreThereWhenThereIsNothingToCount) {
   std::set<std::string> full, empty;
   for (const Family& family : FamiliesOf(Sample(0))) full.insert(family.name());
