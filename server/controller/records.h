@@ -16,6 +16,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "server/cluster/backup_state.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/cluster/feature_level.h"
 #include "server/cluster/queue_set.h"
@@ -202,11 +203,17 @@ struct AlterQueue {
   friend bool operator==(const AlterQueue&, const AlterQueue&) = default;
 };
 
-using Body = std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode,
-                          CreateTopic, DeleteTopic, AddPartitions, AlterTopicConfigs,
-                          ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel,
-                          TrashTopic, UndeleteTopic, PurgeTopics, AlterClusterConfigs, AlterUser,
-                          AlterAcls, AlterQuotas, StartCompaction, RestoreCluster, AlterQueue>;
+struct ChangeBackup {
+  BackupChange change;
+  friend bool operator==(const ChangeBackup&, const ChangeBackup&) = default;
+};
+
+using Body =
+    std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode, CreateTopic,
+                 DeleteTopic, AddPartitions, AlterTopicConfigs, ChangeReplicas, SettleReplicas,
+                 AllotProducerIds, SetFeatureLevel, TrashTopic, UndeleteTopic, PurgeTopics,
+                 AlterClusterConfigs, AlterUser, AlterAcls, AlterQuotas, StartCompaction,
+                 RestoreCluster, AlterQueue, ChangeBackup>;
 
 /// One kCommand entry of group 0.
 struct Command {

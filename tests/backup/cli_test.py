@@ -106,6 +106,7 @@ class BackupCommandsTest(CliTest):
         self.bucket.delete(chunk)
         ran = self.cli.run("bucket", "verify", "--quick")
         self.assertEqual(ran.code, 5, ran)
+        self.assertIn("--upload-again", ran.err)
         self.assertRegex(ran.out, rf"{topic}/0 +{fault['base_offset']} +{fault['end_offset'] - 1} +{fault['key']}")
 
         self.assertEqual(self.json("bucket take-over", "--upload-again"), [{"generation": 1}])
@@ -152,7 +153,7 @@ class BackupCommandsTest(CliTest):
 
         self.start()
         self.assertIn("is a rehearsal", self.table("cluster restore", *until, "--save", str(self.plan)))
-        self.assertIn("1 topic with 1 partition as a rehearsal", self.table("cluster restore", "--apply", str(self.plan)))
+        self.assertIn("restored 1 partition as a rehearsal", self.table("cluster restore", "--apply", str(self.plan)))
         self.assertEqual(len(self.table("consume", topic).splitlines()), 20)
 
         self.cli = owner

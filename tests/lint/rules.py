@@ -25,8 +25,8 @@ GENERATED = "jangada/v1/"  # from proto/jangada/v1; WALLS says who may see it
 # Each folder includes itself and those above it, and none below it.
 SERVER_ORDER = [
     "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/security/", "server/quotas/",
-    "server/replication/", "server/peer/", "server/partition/", "server/groups/", "server/transactions/", "server/controller/", "server/broker/",
-    "server/kafka/", DIAGNOSIS, "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
+    "server/replication/", "server/peer/", "server/bucket/", "server/partition/", "server/groups/", "server/transactions/", "server/controller/", "server/broker/",
+    "server/backup/", "server/kafka/", DIAGNOSIS, "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
 ]
 CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
 
@@ -54,20 +54,22 @@ WALLS = {
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
                     "server/controller/barrier_call.cc", "server/controller/security_records", "server/controller/quota_records",
-                    "server/controller/queue_records", "server/broker/queue_calls.cc", "server/broker/queue_messages", "client/"],
+                    "server/controller/queue_records", "server/controller/backup_records", "server/bucket/chunk.cc", "server/backup/",
+                    "server/broker/queue_calls.cc", "server/broker/queue_messages", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/security/oidc/key_set.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc",
-                 "client/cli/login/pkce.cc"],
+                 "client/cli/login/pkce.cc", "storage/objects/s3_signer.cc"],
     "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/process/service_manager.cc"],
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],
-    "nlohmann/": ["base/oauth.cc", "client/", "server/"],
-    "curl/": ["base/http_client.cc"],
+    "nlohmann/": ["base/oauth.cc", "storage/objects/s3_documents.cc", "client/", "server/"],
+    "curl/": ["base/http_client.cc", "storage/objects/http_loop.cc"],
+    "pugixml": ["storage/objects/s3_documents.cc"],
     "cjose/": ["server/security/oidc/key_set.cc"],
     "zstd": [RECORD_BATCH], "lz4": [RECORD_BATCH], "snappy": [RECORD_BATCH], "zlib": [RECORD_BATCH, "client/producer/partitioner.cc"],
 }
@@ -84,14 +86,14 @@ RAFT_BANNED_HEADERS = {
 
 # ---- bans: (pattern in code without comments and strings, what to use, where it holds, exceptions) ----
 
-BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/",
+BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/bucket/", "server/partition/", "server/controller/", "server/groups/",
                    "server/transactions/", "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
                 "base/exit_guard", "storage/data_folder", "base/post_window", "base/turn_clock", "base/workers",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
-                "storage/segments/direct_read_buffer"]
+                "storage/segments/direct_read_buffer", "storage/objects/http_loop.cc"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]
 # The files with positional messages, between nodes or in small files; tests/server/node/positional_messages_test.cc has the former.
@@ -124,7 +126,8 @@ BANS = [
      ["server/", "client/", "base/uuid.cc"]),
     (r"\bstd::chrono::(system|steady|high_resolution)_clock\b|\b(clock_gettime|ClockUs)\(",
      "Executor::NowUs or WallNowMs",
-     ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "server/transactions/", "base/"],
+     ["raft/", "server/replication/", "server/bucket/", "server/partition/", "server/controller/", "server/groups/",
+      "server/transactions/", "server/backup/", "base/"],
      ["base/clock.h", "base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc", "base/turn_clock.cc"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
      ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",

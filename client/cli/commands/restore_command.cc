@@ -70,11 +70,8 @@ Result<BackupStep> JudgeRestore(const v1::DescribeBackupResponse& backup) {
       .obstacle = is_restoring ? "" : "the node that answers has not heard of the restore"};
 }
 
-std::string RestoredSentence(const v1::RestorePlan& plan, bool is_rehearsal) {
-  int64_t partitions = 0;
-  for (const v1::RestorePlan::Topic& topic : plan.topics()) partitions += topic.partitions_size();
-  return "restored " + Counted(plan.topics_size(), "topic") + " with " +
-         Counted(partitions, "partition") +
+std::string RestoredSentence(int32_t partitions, bool is_rehearsal) {
+  return "restored " + Counted(partitions, "partition") +
          (is_rehearsal
               ? " as a rehearsal: this cluster backs nothing up until `jangada bucket take-over`"
               : "; this cluster owns the backup now, and continues it");
@@ -115,7 +112,8 @@ Status ApplyRestore(const Context& context, const RestoreOptions& options) {
   }
   json::Json document = json::Json::parse(RestorePlanJson(plan));
   document["rehearsal"] = is_rehearsal;
-  return Answer(context, json::Document(document), RestoredSentence(plan, is_rehearsal));
+  return Answer(context, json::Document(document),
+                RestoredSentence(backup.partitions(), is_rehearsal));
 }
 
 std::vector<Option> OptionsOfRestore(RestoreOptions& options) {
