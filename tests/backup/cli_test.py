@@ -6,6 +6,7 @@ import re
 import tempfile
 import unittest
 
+from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.local_cluster import Cluster, wait_until
 from tests.fixture.s3_stand_in import StandIn
 from tests.integration.cli_harness import Cli, CliTest
@@ -19,10 +20,12 @@ class BackupCommandsTest(CliTest):
         self.bucket = self.enterContext(StandIn())
         self.plan = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "plan.json"
 
+    def settings(self, *more):
+        return [*SMALL, *self.bucket.for_nodes("logs").settings, "object_storage.interval_ms=100", *more]
+
     def start(self, *settings):
         """A new cluster with the bucket, to which the commands go from now on."""
-        settings = [*SMALL, *self.bucket.for_nodes("logs").settings, "object_storage.interval_ms=100", *settings]
-        cluster = self.enterContext(Cluster(nodes=1, settings=settings))
+        cluster = self.enterContext(Cluster(nodes=1, settings=self.settings(*settings)))
         self.cli = Cli(cluster.addresses())
         return cluster
 
@@ -75,7 +78,7 @@ class BackupCommandsTest(CliTest):
         topic = self.topic(partitions=2, records=50)
         self.await_chunks()
         table, status = self.both("status")
-        self.assertRegex(table, r"(?m)^backup: \d+s old, [\d.]+ K?i?B of 2 partitions in s3://\S+/logs/?\nhealthy")
+        self.assertRegex(table, r"(?m)^backup: \d+s old, 2 partitions in s3://\S+/logs \([1-9].*B in chunks, 0 B .*\nhealthy")
         self.assertEqual((status["backup"]["state"], status["backup"]["partitions"]), ("running", 2))
         self.assertEqual(cluster.metric("jangada_backup_stored_bytes"), status["backup"]["bucket_bytes"])
         self.assertEqual([cluster.metric(f"jangada_backup_{name}") for name in ("uploading", "stalled", "partitions")],
@@ -166,6 +169,29 @@ class BackupCommandsTest(CliTest):
         self.assertEqual([key for key in self.bucket.objects() if b"record 19" in self.bucket.read(key)], [])
         self.refused(3, "", "cluster", "restore", *until)
         self.assertEqual(self.both("bucket erase")[1]["erased_ms"], self.json("bucket status")[0]["erased_ms"])
+
+    def test_a_restore_needs_the_rights_of_a_recovery_and_its_changes_are_audited(self):
+        self.start()
+        self.topic(records=1)
+        self.await_upload()
+        cluster = self.enterContext(ClosedCluster(nodes=1, settings=self.settings()))
+        olga = cluster.user("olga")
+        cluster.allow(olga, "--cluster", "--operation", "describe")
+        self.cli = Cli(cluster.addresses())
+        self.assertEqual(self.json("bucket status", *olga.options())[0]["state"], "not-begun")
+        self.refused(5, "cluster-action", "cluster", "restore", *olga.options())
+
+        cluster.allow(olga, "--cluster", "--operation", "cluster-action,alter")
+        cluster.allow(olga, "--topic", "*", "--operation", "describe")
+        for words in (["cluster restore", "--save", str(self.plan)], ["cluster restore", "--apply", str(self.plan), "--force"],
+                      ["bucket take-over"], ["bucket verify"], ["bucket erase"]):
+            self.table(*words, *olga.options())
+
+        def audited():
+            lines = (cluster.members[1].data / "audit.log").read_text().splitlines()
+            return [name for line in lines if olga.principal in line for name in re.findall(r'"(\w+(?:Backup|Restore))"', line)]
+        wait_until(lambda: "EraseBackup" in audited(), PATIENCE_SECONDS, "the audit log")
+        self.assertEqual(audited()[-4:], ["ApplyRestore", "TakeOverBackup", "VerifyBackup", "EraseBackup"])
 
 
 if __name__ == "__main__":

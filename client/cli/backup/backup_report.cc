@@ -43,8 +43,10 @@ std::string AgeSentence(const Described& backup) {
          " still to upload";
 }
 
+/// Chunks alone would be nothing during a quiet cluster's first hour.
 std::string Holdings(const Described& backup) {
-  return BytesText(backup.bucket_bytes()) + " of " + Counted(backup.partitions(), "partition");
+  return BytesText(backup.bucket_bytes()) + " in chunks, " + BytesText(backup.pending_bytes()) +
+         " in tails or still to upload";
 }
 
 std::string StateSentence(const Described& backup) {
@@ -142,7 +144,8 @@ std::string LabelledLine(const std::string& label, const std::string& value) {
 std::string BackupLine(const Described& backup) {
   const std::string url = Printable(backup.url());
   if (backup.state() != Described::RUNNING) return StateSentence(backup) + " (" + url + ")";
-  return AgeSentence(backup) + ", " + Holdings(backup) + " in " + url;
+  return AgeSentence(backup) + ", " + Counted(backup.partitions(), "partition") + " in " + url +
+         " (" + Holdings(backup) + ")";
 }
 
 Json BackupSummaryJson(const Described& backup) {
@@ -165,13 +168,13 @@ std::string BackupText(const Described& backup, bool color) {
   if (!backup.backup_id().empty()) {
     text += LabelledLine(
         "backup", backup.backup_id() + ", generation " + std::to_string(backup.generation()));
-    text += LabelledLine("holds", Holdings(backup));
+    text +=
+        LabelledLine("holds", Counted(backup.partitions(), "partition") + ": " + Holdings(backup));
   }
   if (backup.state() == Described::RUNNING) {
     const std::string until =
         backup.complete_ms() > 0 ? ", complete until " + TimeText(backup.complete_ms()) : "";
     text += LabelledLine("age", AgeSentence(backup) + until);
-    text += LabelledLine("pending", BytesText(backup.pending_bytes()) + " in no chunk yet");
   }
   if (backup.missed_records() > 0) {
     text += LabelledLine("missed", Counted(backup.missed_records(), "record") +

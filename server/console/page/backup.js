@@ -42,11 +42,12 @@ function stateLine(backup) {
 function lines(backup) {
   const sweeps = backup.nodes.map((node) => node.last_sweep).filter((sweep) => sweep?.ended_ms > 0);
   const [sweep] = sweeps.sort((a, b) => b.ended_ms - a.ended_ms);
-  const holds = `${size(backup.bucket_bytes)} of ${plural(backup.partitions, "partition")}`;
+  const sizes = `${size(backup.bucket_bytes)} in chunks, ${size(backup.pending_bytes)} in tails or still to upload`;
+  const name = `generation ${backup.generation} of ${backup.backup_id}`;
   const missed = `${plural(backup.missed_records, "record")} left the cluster before a chunk held them.`;
   return [
     stateLine(backup),
-    backup.backup_id && line("muted", "holds", `${holds}, as generation ${backup.generation} of ${backup.backup_id}.`),
+    backup.backup_id && line("muted", "holds", `${plural(backup.partitions, "partition")}, as ${name}: ${sizes}.`),
     backup.missed_records > 0 && line("warning", "missed", missed),
     Number(backup.erase_ms) > Number(backup.erased_ms) &&
       line("notice", "erasing", `Deleted records are being removed, since ${dateTime(backup.erase_ms)}.`),

@@ -23,7 +23,7 @@ class BackupConsoleTest(unittest.TestCase):
 
         api.call("Admin/CreateTopic", name="orders", partitions=2)
         page.expect(".causes li", "s old: it has all that was acknowledged before")
-        page.expect(".causes li", "of 2 partitions, as generation 0")
+        page.expect(".causes li", "2 partitions, as generation 0")
 
         bucket.set_faults(shares={"denied": 1})
         api.call("Log/Produce", topic="orders", partition=0, records=[{"value": encoded("late")}])

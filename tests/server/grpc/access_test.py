@@ -212,12 +212,6 @@ class OneNodeTest(AccessCase):
         self.admin.call("Admin/DeleteTopic", name="limited")
         self.admin.call("Trash/PurgeTopic", name="limited")
 
-    def test_changes_of_the_backup_are_audited(self) -> None:
-        for method, request in (("ApplyRestore", {}), ("TakeOverBackup", {}), ("EraseBackup", {}),
-                                ("VerifyBackup", {"start": True})):
-            self.admin.status(f"Backup/{method}", **request)
-            self.audited("audit.log", ADMIN, method, "cluster")
-
     def test_a_token_names_the_caller_before_a_certificate_does(self) -> None:
         who = dataclasses.replace(self.cluster.user("both"), tls_dir=self.cluster.admin.tls_dir)
         client = self.connect(who)
