@@ -78,7 +78,8 @@ class BackupCommandsTest(CliTest):
         topic = self.topic(partitions=2, records=50)
         self.await_chunks()
         table, status = self.both("status")
-        self.assertRegex(table, r"(?m)^backup: \d+s old, 2 partitions in s3://\S+/logs \([1-9].*B in chunks, 0 B .*\nhealthy")
+        self.assertRegex(table,
+                         r"(?m)^backup: \d+s old, 2 partitions in s3://\S+/logs \([1-9].*B in chunks, 0 B .*\nhealthy")
         self.assertEqual((status["backup"]["state"], status["backup"]["partitions"]), ("running", 2))
         self.assertEqual(cluster.metric("jangada_backup_stored_bytes"), status["backup"]["bucket_bytes"])
         self.assertEqual([cluster.metric(f"jangada_backup_{name}") for name in ("uploading", "stalled", "partitions")],
@@ -183,13 +184,15 @@ class BackupCommandsTest(CliTest):
 
         cluster.allow(olga, "--cluster", "--operation", "cluster-action,alter")
         cluster.allow(olga, "--topic", "*", "--operation", "describe")
-        for words in (["cluster restore", "--save", str(self.plan)], ["cluster restore", "--apply", str(self.plan), "--force"],
+        for words in (["cluster restore", "--save", str(self.plan)],
+                      ["cluster restore", "--apply", str(self.plan), "--force"],
                       ["bucket take-over"], ["bucket verify"], ["bucket erase"]):
             self.table(*words, *olga.options())
 
         def audited():
             lines = (cluster.members[1].data / "audit.log").read_text().splitlines()
-            return [name for line in lines if olga.principal in line for name in re.findall(r'"(\w+(?:Backup|Restore))"', line)]
+            return [name for line in lines if olga.principal in line
+                    for name in re.findall(r'"(\w+(?:Backup|Restore))"', line)]
         wait_until(lambda: "EraseBackup" in audited(), PATIENCE_SECONDS, "the audit log")
         self.assertEqual(audited()[-4:], ["ApplyRestore", "TakeOverBackup", "VerifyBackup", "EraseBackup"])
 
