@@ -114,6 +114,7 @@ void BackupSteward::WatchRestore() {
 /// when it holds all that the one before did.
 void BackupSteward::CheckFirstImage(const BackupState& backup) {
   has_task_ = true;
+  last_sweep_.Clear();
   image_ = {};
   imaged_version_ = 0;
   imaged_ms_ = 0;

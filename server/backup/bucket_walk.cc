@@ -160,6 +160,11 @@ void BucketWalk::LeavePartition() {
 /// A chunk from before that moment is of a topic that existed by then.
 bool BucketWalk::IsOfPurgedTopic(const bucket::ParsedChunkKey& name) const {
   const RestorePoint& oldest = *order_.oldest_kept;
+  // A restore of an earlier moment may have left out a partition that was added later.
+  if (name.id.generation < oldest.query.generation &&
+      !known_.contains({name.topic, name.partition})) {
+    return true;
+  }
   return !topics_.contains(name.topic) && name.id.generation <= oldest.query.generation &&
          name.id.date_ms < oldest.query.until_ms;
 }

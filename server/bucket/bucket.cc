@@ -12,7 +12,7 @@ constexpr troubles::Trouble kFailing{
     .impact = "the backup grows old, tiered records stay on the disks, and compaction waits",
     .next = "see `jangada bucket status`"};
 constexpr troubles::Trouble kDamaged{.kind = "backup_damaged",
-                                     .severity = troubles::Severity::kCritical,
+                                     .severity = troubles::Severity::kWarning,
                                      .what = "found missing or damaged objects in its bucket",
                                      .impact = "readers and restores cannot get past their records",
                                      .next = "run `jangada bucket verify`"};

@@ -146,11 +146,14 @@ void Trimmer::JudgeChunks(const std::vector<storage::SparseRow>& rows) {
   retention_under_way_ = true;
   FindFirstKeptChunk(core_, policy, state_.log_start_offset(),
                      WithoutQueueCommands(rows, state_.queues().command_bytes()),
-                     core_.IfAlive([this, config](int64_t offset) {
+                     core_.IfAlive([this, config, policy](const KeptChunk& kept) {
                        retention_under_way_ = false;
                        if (!replica_.IsReadyLeader() || config != core_.config()) return;
-                       if (offset > state_.log_start_offset()) appended_since_check_ = true;
-                       EndRetention(offset, core_.executor().WallNowMs());
+                       if (kept.offset > state_.log_start_offset()) appended_since_check_ = true;
+                       const bool is_dated = policy.retention_ms >= 0 && kept.newest_ms >= 0;
+                       EndRetention(
+                           kept.offset,
+                           is_dated ? RetentionDueMs(kept.newest_ms, policy.retention_ms) : 0);
                      }));
 }
 

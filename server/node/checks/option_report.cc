@@ -24,6 +24,7 @@ constexpr auto kSharedKeys = std::to_array<std::string_view>({
     "groups.offsets_retention_minutes",
     "groups.partitions",
     "kafka.auto_create_topics",
+    "object_storage.url",
     "kafka.default_partitions",
     "kafka.default_replicas",
     "kafka.max_request_bytes",

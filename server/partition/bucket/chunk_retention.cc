@@ -18,7 +18,7 @@ int64_t BytesFrom(const std::vector<storage::SparseRow>& rows, int64_t offset) {
 }  // namespace
 
 void FindFirstKeptChunk(const PartitionCore& core, const RetentionPolicy& policy, int64_t offset,
-                        const std::vector<storage::SparseRow>& rows, Callback<int64_t> done) {
+                        const std::vector<storage::SparseRow>& rows, Callback<KeptChunk> done) {
   const bucket::ChunkIndex& index = core.state().chunks().index();
   // Only chunks that the index names count: an upload that failed has no size.
   const int64_t bytes_to_end = index.bytes_to_end + BytesFrom(rows, index.end_offset);
@@ -33,13 +33,13 @@ void FindFirstKeptChunk(const PartitionCore& core, const RetentionPolicy& policy
   const auto first = std::ranges::find_if(index.extents, [&](const bucket::Extent& extent) {
     return extent.end_offset > offset && is_kept(extent);
   });
-  if (first == index.extents.end()) return done(index.end_offset);
-  if (!first->is_page()) return done(first->base_offset);
+  if (first == index.extents.end()) return done({index.end_offset});
+  if (!first->is_page()) return done({first->base_offset, first->newest_ms});
   auto on_found = [coarse = first->base_offset, end = index.end_offset, done = std::move(done)](
                       const Result<std::optional<bucket::Extent>>& found) mutable {
-    if (!found.ok()) return done(coarse);
+    if (!found.ok()) return done({coarse});
     const std::optional<bucket::Extent>& chunk = *found;
-    done(chunk ? chunk->base_offset : end);
+    done(chunk ? KeptChunk{chunk->base_offset, chunk->newest_ms} : KeptChunk{end});
   };
   TieredLog(core).FindChunk(offset, is_kept, std::move(on_found));
 }

@@ -60,6 +60,12 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
     room_ = std::move(room);
     const std::shared_ptr<const BackupState> backup = bucket_.backup();
     if (backup == nullptr || bucket_.ownership() != bucket::Ownership::kOwner) return End({});
+    // The index is about to be dropped, which its last chunk tells.
+    const std::vector<bucket::Extent>& extents = state_.chunks().index().extents;
+    if (!extents.empty() && extents.back().id.generation < backup->first_generation &&
+        !state_.has_remote_records()) {
+      return End({});
+    }
     const bucket::ChunkId id{.generation = backup->generation,
                              .term = core_.replica().status().term,
                              .serial = state_.chunks().serial(),

@@ -1,9 +1,12 @@
 #include "server/partition/bucket/local_trimmer.h"
 
+#include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "server/bucket/bucket.h"
 #include "server/partition/bucket/chunk_retention.h"
+#include "server/partition/bucket/tiered_log.h"
 
 namespace jangada::server {
 
@@ -28,12 +31,32 @@ void LocalTrimmer::OnRound() {
     if (alive.expired()) return;
     FindFirstKeptChunk(core_, policy, core_.state().local_start_offset(),
                        rows.ok() ? *rows : std::vector<storage::SparseRow>(),
-                       [this, alive](int64_t offset) {
-                         if (!alive.expired()) TrimTo(offset);
+                       [this, alive](const KeptChunk& kept) {
+                         if (!alive.expired()) CheckAndTrimTo(kept.offset);
                        });
   };
   if (policy.retention_bytes < 0) return judge(std::vector<storage::SparseRow>());
   core_.context().store.ReadSparse(core_.group(), core_.executor(), std::move(judge));
+}
+
+/// After an order to upload again, a partition with remote records keeps its older chunks. The
+/// bucket may have lost them, so each is read before its records leave the disks.
+void LocalTrimmer::CheckAndTrimTo(int64_t offset) {
+  const int64_t start = core_.state().local_start_offset();
+  const uint32_t trusted = core_.options().bucket->backup()->first_generation;
+  if (trusted == 0 || offset <= start) return TrimTo(offset);
+  auto on_found = [this, alive = std::weak_ptr<bool>(life_), offset,
+                   trusted](const Result<std::optional<bucket::Extent>>& found) {
+    if (alive.expired()) return;
+    const std::optional<bucket::Extent> chunk = found.ok() ? *found : std::nullopt;
+    if (!chunk || chunk->id.generation >= trusted) return TrimTo(chunk ? offset : 0);
+    TieredLog(core_).ReadRemote(
+        chunk->end_offset - 1, 1, bucket::ChunkReader::kNoDeadline,
+        [this, alive, end = std::min(offset, chunk->end_offset)](const auto& read) {
+          if (!alive.expired()) TrimTo(read.ok() ? end : 0);
+        });
+  };
+  TieredLog(core_).FindChunk(start, nullptr, std::move(on_found));
 }
 
 void LocalTrimmer::TrimTo(int64_t offset) {

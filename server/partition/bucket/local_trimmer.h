@@ -18,6 +18,7 @@ class LocalTrimmer {
   void OnRound();
 
  private:
+  void CheckAndTrimTo(int64_t offset);
   void TrimTo(int64_t offset);
 
   const PartitionCore& core_;

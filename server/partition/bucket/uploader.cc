@@ -21,6 +21,11 @@ int64_t ShareOf(int64_t bytes, int64_t part, int64_t whole) {
   return static_cast<int64_t>(static_cast<double>(bytes) * share);
 }
 
+bool HasCleaned(const storage::CleanedMark& mark, int64_t clean_point, int64_t delete_horizon) {
+  return mark.clean_point >= clean_point &&
+         (mark.first_expiring < 0 || mark.first_expiring >= delete_horizon);
+}
+
 }  // namespace
 
 Uploader::Uploader(const PartitionCore& core)
@@ -139,9 +144,11 @@ bool Uploader::IsChunkDue() const {
 }
 
 bool Uploader::IsRewriteDue() const {
-  const int64_t clean_point = state_.compaction().points().clean_point;
-  if (!HoldsCleanedRecords() || chunks_.index().end_offset < clean_point) return false;
-  if (core_.replica().cleaning().mark().clean_point < clean_point) return false;
+  const CleanPoints points = state_.compaction().points();
+  if (!HoldsCleanedRecords() || chunks_.index().end_offset < points.clean_point) return false;
+  if (!HasCleaned(core_.replica().cleaning().mark(), points.clean_point, points.delete_horizon)) {
+    return false;
+  }
   const int64_t log_bytes = core_.context().store.LogBytes(core_.group()).value_or(0);
   return IsErasureDue() || chunks_.index().Bytes(state_.log_start_offset()) >
                                (2 * log_bytes) + bucket_.min_chunk_bytes();
@@ -161,7 +168,8 @@ void Uploader::Work() {
   if (MustForget()) return Propose({.kind = BucketCommand::Kind::kForget});
   if (const std::optional<bucket::ChunkIndex>& rewrite = chunks_.rewrite()) {
     // A new leader may not have cleaned as far as the one that began.
-    if (core_.replica().cleaning().mark().clean_point >= rewrite->clean_point) UploadNext();
+    const storage::CleanedMark& mark = core_.replica().cleaning().mark();
+    if (HasCleaned(mark, rewrite->clean_point, rewrite->delete_horizon)) UploadNext();
   } else if (!is_streaming() && IsRewriteDue()) {
     Propose({.kind = BucketCommand::Kind::kBeginRewrite,
              .clean_point = state_.compaction().points().clean_point,
