@@ -26,7 +26,7 @@ struct HttpRequest {
 };
 
 struct HttpReply {
-  enum class Failure {
+  enum class Failure : uint8_t {
     kNone,         // the server has answered, with any status
     kUnreachable,  // no such name, or nothing listens
     kUntrusted,    // the server's certificate, or the file of authorities, is not good
