@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "server/controller/apply_record.h"
+#include "server/controller/backup_changes.h"
 #include "server/controller/membership_driver.h"
 #include "server/controller/nodes.h"
 #include "server/controller/placement.h"
@@ -237,6 +238,12 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterQueue& request) 
   TRY(Configured(metadata(), request.change));
   TRY(CheckQueueLimits(metadata(), request.change));
   return record::Body(record::AlterQueue{request.change});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::ChangeBackup& request) const {
+  TRY(CheckNotFinalizing(kBucketFeatureLevel));
+  TRY_ASSIGN(BackupChange change, PlanBackupChange(metadata(), FitCandidates(), request.change));
+  return record::Body(record::ChangeBackup{std::move(change)});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {

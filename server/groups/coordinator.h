@@ -52,7 +52,8 @@ struct CoordinatorOptions {
   std::function<ClusterMetadataPtr()> metadata;
   TransactionCalls* transaction_calls = nullptr;  // see Participant
   size_t max_bytes = kMaxShardBytes;
-  Workers* workers = nullptr;  // they match patterns; null: the shard does
+  Workers* workers = nullptr;   // they match patterns; null: the shard does
+  bool awaits_restore = false;  // it serves once the metadata says that all offsets are restored
 };
 
 class Coordinator final : public ReplicatedLog {

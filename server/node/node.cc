@@ -33,10 +33,12 @@
 #include "server/node/identity/rollback_guard.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/node/kafka_listeners.h"
+#include "server/node/node_bucket.h"
 #include "server/node/node_cleaner.h"
 #include "server/node/node_files.h"
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
+#include "server/node/node_sizes.h"
 #include "server/node/node_tls.h"
 #include "server/peer/peer_transport.h"
 #include "storage/data_folder.h"
@@ -54,38 +56,11 @@ uint64_t EntropySeed() {
   return (static_cast<uint64_t>(device()) << 32) | device();
 }
 
-size_t ShardCount(const Config& config, const Allowance& allowance) {
-  return config.shards > 0 ? static_cast<size_t>(config.shards) : allowance.processors;
-}
-
-/// A cache of the default size follows the memory; one that the operator has sized does not.
-Config FitCache(Config config, const Allowance& allowance) {
-  int64_t& bytes = config.storage.cache_bytes;
-  if (bytes == Config().storage.cache_bytes) bytes = std::min(bytes, allowance.memory_bytes / 32);
-  return config;
-}
-
-std::function<LoadedConfig()> FitCache(std::function<LoadedConfig()> load,
-                                       const Allowance& allowance) {
-  if (!load) return nullptr;
-  return [load = std::move(load), allowance] {
-    LoadedConfig loaded = load();
-    loaded.config = FitCache(std::move(loaded.config), allowance);
-    return loaded;
-  };
-}
-
 RunHistory::Run PresentRun(const Executor& clock) {
   RunHistory::Run run{.began_ms = clock.WallNowMs(),
                       .killed_for_memory = ReadControlGroup().killed_for_memory};
   std::ifstream("/proc/sys/kernel/random/boot_id") >> run.boot_id;
   return run;
-}
-
-/// The store takes 0 for "auto"; an operator who says 0 means "to the last byte".
-int64_t MinFreeBytes(const Config& config) {
-  const int64_t bytes = config.storage.min_free_bytes;
-  return bytes == Config::kAuto ? 0 : std::max<int64_t>(1, bytes);
 }
 
 void SetTopicDefaults(const Config::Kafka& config, kafka::HandlerContext& handlers) {
@@ -154,6 +129,7 @@ struct Node::Impl {
   std::unique_ptr<NodeCleaner> cleaner;           // stops before the store goes
   std::unique_ptr<ThreadExecutor> writer;         // likewise
   std::unique_ptr<storage::RocksLogStore> store;  // stops before the shards go
+  std::unique_ptr<storage::S3Store> bucket;       // likewise; null: the node has none
   std::unique_ptr<security::Security> security;
   quotas::Throttle throttle;
   // Made with the APIs; but what partitions still hold of Kafka calls refers to it.
@@ -191,6 +167,7 @@ Node::Impl::~Impl() {
 }
 
 void Node::Impl::StopShards() {
+  if (bucket) bucket->Stop();
   workers.Stop();
   for (const auto& shard : shards) shard->Stop();
   duplicates_thread.Stop();
@@ -260,7 +237,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .commit = Commit(),
       .upkeep_memory = {.scrub = Note(storage::DataFolder::kScrubFile),
                         .erased = Note(storage::DataFolder::kErasedFile)},
-      .cleaner = &cleaner->cleaner()};
+      .cleaner = &cleaner->cleaner(),
+      .objects = bucket.get()};
   surroundings.base.duplicate_checker = std::make_shared<DuplicateChecker>(duplicates_thread);
   for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
@@ -306,6 +284,7 @@ void Node::Impl::Reconfigure(const Config& before, const Config& now) {
 Status Node::Impl::Start() {
   TRY_ASSIGN(tls, OpenTls(config));
   TRY_ASSIGN(grpc_tls, OpenGrpcTls(config, tls));
+  TRY_ASSIGN(bucket, OpenBucket(config));
   TRY(OpenDisk());
   TRY_ASSIGN(security, OpenSecurity(config));
   if (tls) AuditRefusedHandshakes(*tls, *security);
@@ -372,6 +351,7 @@ Status Node::Impl::OpenGrpcServer() {
   admin = std::make_unique<LocalAdmin>(config, *services);
   grpc_options.config_admin = admin.get();
   grpc_options.trash_admin = admin.get();
+  grpc_options.backup_admin = &services->backup();
   maintenance = std::make_unique<LocalMaintenance>(*services, *store);
   grpc_options.maintenance = maintenance.get();
   recovery = std::make_unique<LocalRecovery>(LocalRecovery::Context{

@@ -89,6 +89,12 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Recovery/Survey": ("cluster_action describe:*", {}),
     "Recovery/ContinueAlone": ("cluster_action describe:*", {"begin_at": -1}),
     "Recovery/PlaceReplicas": ("cluster_action describe:*", {}),
+    "Backup/DescribeBackup": ("describe", {}),
+    "Backup/PlanRestore": ("cluster_action describe:*", {}),
+    "Backup/ApplyRestore": ("cluster_action alter describe:*", {}),
+    "Backup/TakeOverBackup": ("cluster_action describe:*", {}),
+    "Backup/EraseBackup": ("cluster_action describe:*", {}),
+    "Backup/VerifyBackup": ("cluster_action describe:*", {}),
     "Security/ListUsers": ("describe", {}),
     "Security/CreateUser": ("alter", {}),
     "Security/SetPassword": ("alter", {}),
@@ -205,6 +211,12 @@ class OneNodeTest(AccessCase):
         self.assertEqual(client.status("Log/Produce", **large), "RESOURCE_EXHAUSTED")
         self.admin.call("Admin/DeleteTopic", name="limited")
         self.admin.call("Trash/PurgeTopic", name="limited")
+
+    def test_changes_of_the_backup_are_audited(self) -> None:
+        for method, request in (("ApplyRestore", {}), ("TakeOverBackup", {}), ("EraseBackup", {}),
+                                ("VerifyBackup", {"start": True})):
+            self.admin.status(f"Backup/{method}", **request)
+            self.audited("audit.log", ADMIN, method, "cluster")
 
     def test_a_token_names_the_caller_before_a_certificate_does(self) -> None:
         who = dataclasses.replace(self.cluster.user("both"), tls_dir=self.cluster.admin.tls_dir)
