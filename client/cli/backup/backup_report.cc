@@ -53,7 +53,10 @@ std::string StateSentence(const Described& backup) {
   switch (backup.state()) {
     case Described::OFF: return "off: no node has object_storage.url";
     case Described::NOT_BEGUN:
-      return "not begun: the cluster has no topic yet, or its upgrade is not finalized";
+      return std::ranges::all_of(backup.nodes(),
+                                 [](const auto& node) { return node.problem().empty(); })
+                 ? "not begun: it begins with the first topic"
+                 : "not begun: a node reports a problem";
     case Described::RESTORING:
       return "restoring: " + Grouped(backup.restored_partitions()) + " of " +
              Counted(backup.partitions(), "partition") + " serve";

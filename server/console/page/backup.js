@@ -7,12 +7,13 @@ import { Table } from "./table.js";
 
 const code = (text) => h("code", {}, text);
 const line = (tone, label, ...text) => h("li", {}, badge(tone, label), h("span", {}, text));
+const hasProblem = (backup) => backup.nodes.some((node) => node.problem);
 
 /** Nodes' clocks differ, so a date may lie a little ahead. */
 const ageAt = (backup, ms) => (ms > 0 ? duration(Math.max(0, backup.now_ms - ms)) : UNKNOWN);
 
 function runningLine(backup) {
-  const tone = backup.nodes.some((node) => node.problem) ? "warning" : "good";
+  const tone = hasProblem(backup) ? "warning" : "good";
   if (backup.complete_ms > 0) {
     const age = `The backup is ${ageAt(backup, backup.complete_ms)} old`;
     return line(tone, "running", `${age}: it has all that was acknowledged before ${dateTime(backup.complete_ms)}.`);
@@ -27,7 +28,9 @@ function stateLine(backup) {
     case "OFF":
       return line("muted", "off", "The cluster has no bucket. ", code("object_storage.url"), " names one.");
     case "NOT_BEGUN":
-      return line("notice", "not begun", "The cluster has no topic yet, or its upgrade is not finalized.");
+      return hasProblem(backup)
+        ? line("warning", "not begun", "A node reports a problem.")
+        : line("notice", "not begun", "The backup begins with the first topic.");
     case "RESTORING": {
       const partitions = plural(backup.partitions, "partition");
       return line("notice", "restoring", `${count(backup.restored_partitions)} of ${partitions} serve.`);
