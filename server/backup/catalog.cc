@@ -36,6 +36,25 @@ void FindLastOwner(const Context& context, const Uuid& backup, const std::string
                        std::move(on_listed));
 }
 
+/// A folder without an owner is left from a probe, or from a backup that was deleted.
+void KeepOwned(const Context& context, const std::vector<Uuid>& folders,
+               Callback<Result<std::vector<Uuid>>> done) {
+  const auto owned = std::make_shared<std::vector<Uuid>>();
+  const auto check = [&context, folders, owned](size_t i, Callback<Status> checked) {
+    FindLastGeneration(
+        context, folders[i],
+        [owned, id = folders[i],
+         checked = std::move(checked)](const Result<uint32_t>& last) mutable {
+          if (last.ok()) owned->push_back(id);
+          checked(last.ok() || last.error().code == ErrorCode::kNotFound ? Status() : last.error());
+        });
+  };
+  RunInLanes(context.home, folders.size(), 1, check,
+             [owned, done = std::move(done)](const Status& status) mutable {
+               status.ok() ? done(*owned) : done(status.error());
+             });
+}
+
 /// "ID (last written 20 s ago)" for each.
 void DescribeBackups(const Context& context, const std::vector<Uuid>& backups,
                      Callback<std::string> done) {
@@ -107,7 +126,7 @@ void ListBackups(const Context& context, Callback<Result<std::vector<Uuid>>> don
                              backups.push_back(*id);
                            }
                          }
-                         done(std::move(backups));
+                         KeepOwned(context, backups, std::move(done));
                        });
 }
 

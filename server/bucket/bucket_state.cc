@@ -44,6 +44,7 @@ void BucketState::Apply(const BucketCommand& command, const LogPoints& log) {
       if (is_all_local) Forget(log.log_start_offset);
       return;
     case Kind::kEndRestore: return EndRestore(command, log);
+    case Kind::kRepeat: return Repeat(command, log);
   }
 }
 
@@ -76,6 +77,24 @@ void BucketState::EndRestore(const BucketCommand& command, const LogPoints& log)
   local_start_ = command.is_local ? 0 : index_.end_offset;
   ++serial_;
   is_restored_ = true;
+}
+
+/// Commands that were under way when the leader took its state are undone, unless records have left
+/// the disks by them.
+void BucketState::Repeat(const BucketCommand& command, const LogPoints& log) {
+  constexpr uint64_t kMoreThanUnderWay = 1'000;
+  const std::optional<BucketState> leaders = Decode(command.chunks);
+  if (!leaders || leaders->index_.end_offset < local_start_) return;
+  index_ = leaders->index_;
+  index_.Trim(log.log_start_offset);
+  rewrite_.reset();
+  local_start_ = std::max(local_start_, leaders->local_start_);
+  serial_ = leaders->serial_ + kMoreThanUnderWay;
+  missed_ = leaders->missed_;
+  is_restored_ = leaders->is_restored_;
+  if (log.delete_horizon > command.delete_horizon) {
+    OnDeleteHorizon(log.delete_horizon, log.log_start_offset);
+  }
 }
 
 void BucketState::Forget(int64_t log_start_offset) {

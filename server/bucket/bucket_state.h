@@ -23,6 +23,7 @@ struct BucketCommand {
     kTrimLocal = 3,   // offset
     kForget = 4,      // none: no chunk is needed any more
     kEndRestore = 5,  // offset, chunks, queues, is_local
+    kRepeat = 6,      // chunks: the leader's state, for replicas that have missed commands
   };
   Kind kind = Kind::kAddChunk;
   std::optional<Extent> chunk = {};
@@ -90,6 +91,7 @@ class BucketState {
   bool TakeTurn(const Extent& chunk, const LogPoints& log);
   void AddChunk(const BucketCommand& command, const Extent& chunk, const LogPoints& log);
   void EndRestore(const BucketCommand& command, const LogPoints& log);
+  void Repeat(const BucketCommand& command, const LogPoints& log);
   void Forget(int64_t log_start_offset);
 
   // 1. local_start_ is at most index_.end_offset, and that at most the high watermark.

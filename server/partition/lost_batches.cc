@@ -111,6 +111,12 @@ void LostBatches::RepeatDecisions(Callback<Status> done) {
   if (const int64_t clean_point = state_.compaction().points().clean_point; clean_point > 0) {
     commands.emplace_back(CompactCommand{.clean_point = clean_point});
   }
+  if (!state_.chunks().is_unused()) {
+    commands.emplace_back(
+        bucket::BucketCommand{.kind = bucket::BucketCommand::Kind::kRepeat,
+                              .delete_horizon = state_.compaction().points().delete_horizon,
+                              .chunks = state_.chunks().Encode()});
+  }
   for (const PartitionCommand& command : commands) {
     const Status proposed = replica_.TryAppend(raft::EntryType::kCommand, EncodeCommand(command), 0,
                                                [](const Result<Proposed>&) {});

@@ -56,7 +56,7 @@ std::optional<PartitionCommand> DecodeFields(std::string_view bytes) {
 
 std::optional<PartitionCommand> DecodeBucketCommand(std::string_view bytes) {
   std::optional<PartitionCommand> command = DecodeFields<bucket::BucketCommand>(bytes);
-  constexpr auto kLast = bucket::BucketCommand::Kind::kEndRestore;
+  constexpr auto kLast = bucket::BucketCommand::Kind::kRepeat;
   if (command && std::get<bucket::BucketCommand>(*command).kind > kLast) command.reset();
   return command;
 }
@@ -247,15 +247,14 @@ void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& com
 }
 
 void PartitionState::ApplyBucket(raft::Term term, const bucket::BucketCommand& command) {
-  const bool was_restored = chunks_.is_restored();
-  if (command.kind == bucket::BucketCommand::Kind::kEndRestore && !was_restored) {
-    Trim({command.offset});
-  }
+  const bool ends_restore =
+      command.kind == bucket::BucketCommand::Kind::kEndRestore && !chunks_.is_restored();
+  if (ends_restore) Trim({command.offset});
   chunks_.Apply(command, {.term = term,
                           .log_start_offset = log_start_offset_,
                           .high_watermark = high_watermark_,
                           .delete_horizon = compaction_.points().delete_horizon});
-  if (was_restored || !chunks_.is_restored()) return;
+  if (!ends_restore) return;
   queues_ = queues::QueueStates::Decode(command.queues, high_watermark_).value_or(queues_);
   // Their last batches may be lost, and they could never fill that hole in their sequence.
   producers_.Clear();

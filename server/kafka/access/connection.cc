@@ -9,8 +9,22 @@
 #include "server/kafka/protocol/messages/36_sasl_authenticate.h"
 #include "server/quotas/throttle.h"
 #include "server/security/address_range.h"
+#include "server/security/security_state.h"
 
 namespace jangada::server::kafka {
+namespace {
+
+/// Clients take a refusal for final, and try again after a closed connection. So those that have
+/// outlived the former cluster go on once its users and ACLs are restored.
+bool LacksRightsUntilRestore(const HandlerContext& shared, const security::Caller& caller) {
+  if (shared.options.security == nullptr || !shared.broker.AwaitsRestore()) return false;
+  const ClusterMetadataPtr metadata = shared.broker.metadata();
+  return security::OrEmpty(metadata->security).acls->size() == 0 &&
+         !shared.options.security->Allows(caller, security::Operation::kDescribe,
+                                          security::Resource::Cluster());
+}
+
+}  // namespace
 
 Connection::Connection(HandlerContext& shared, std::shared_ptr<const ListenerPolicy> listener,
                        const std::string& address, Post post)
@@ -79,6 +93,9 @@ std::optional<std::string> Connection::Admit(int16_t key) {
     state_ = State::kFailed;
     return valid.error().message;
   }
+  if (LacksRightsUntilRestore(shared_, *caller_)) {
+    return "the cluster waits to be restored from its bucket, and has no ACLs yet";
+  }
   if (proof_ == Proof::kNone && listener_->login == Login::kTransition) shared_.meter.Anonymous();
   served_ = true;
   return std::nullopt;
@@ -138,8 +155,9 @@ SaslOutcome Connection::OnStep(Result<security::SaslStep> step) {
     state_ = State::kFailed;
     return {.code = Code::kSaslAuthenticationFailed,
             .text = step.error().message,
-            .retriable = step.error().code != ErrorCode::kPermissionDenied &&
-                         step.error().code != ErrorCode::kFailedPrecondition};
+            .retriable = shared_.broker.AwaitsRestore() ||
+                         (step.error().code != ErrorCode::kPermissionDenied &&
+                          step.error().code != ErrorCode::kFailedPrecondition)};
   }
   if (step->principal.empty()) {
     state_ = State::kExchanging;
