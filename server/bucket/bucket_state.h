@@ -16,14 +16,13 @@ namespace jangada::server::bucket {
 struct BucketCommand {
   /// Never renumber. Each kind names the fields that it uses.
   enum class Kind : uint8_t {
-    kAddChunk = 0,      // chunk, page, delete_horizon; proposed after the upload has succeeded
+    kAddChunk = 0,      // chunk, page, delete_horizon, erased_ms; once the upload has succeeded
     kReplaceFront = 1,  // chunk, erased_ms
-    kBeginRewrite =
-        2,            // clean_point, erased_ms: chunks go into a new index until that has caught up
-    kTrimLocal = 3,   // offset
-    kForget = 4,      // none: no chunk is needed any more
-    kEndRestore = 5,  // offset, chunks, queues, is_local
-    kRepeat = 6,      // chunks: the leader's state, for replicas that have missed commands
+    kBeginRewrite = 2,  // clean_point, erased_ms: a new index grows until it has caught up
+    kTrimLocal = 3,     // offset
+    kForget = 4,        // none: no chunk is needed any more
+    kEndRestore = 5,    // offset, chunks, queues, is_local
+    kRepeat = 6,        // chunks, delete_horizon: the leader's state, after commands were lost
   };
   Kind kind = Kind::kAddChunk;
   std::optional<Extent> chunk = {};
