@@ -16,13 +16,13 @@ namespace jangada::server::bucket {
 struct BucketCommand {
   /// Never renumber. Each kind names the fields that it uses.
   enum class Kind : uint8_t {
-    kAddChunk = 0,      // chunk, page, delete_horizon; proposed after the upload has succeeded
+    kAddChunk = 0,      // chunk, page, delete_horizon, erased_ms; once the upload has succeeded
     kReplaceFront = 1,  // chunk, erased_ms
-    kBeginRewrite =
-        2,            // clean_point, erased_ms: chunks go into a new index until that has caught up
-    kTrimLocal = 3,   // offset
-    kForget = 4,      // none: no chunk is needed any more
-    kEndRestore = 5,  // offset, chunks, queues, is_local
+    kBeginRewrite = 2,  // clean_point, erased_ms: a new index grows until it has caught up
+    kTrimLocal = 3,     // offset
+    kForget = 4,        // none: no chunk is needed any more
+    kEndRestore = 5,    // offset, chunks, queues, is_local
+    kRepeat = 6,        // chunks, delete_horizon: the leader's state, after commands were lost
   };
   Kind kind = Kind::kAddChunk;
   std::optional<Extent> chunk = {};
@@ -90,6 +90,7 @@ class BucketState {
   bool TakeTurn(const Extent& chunk, const LogPoints& log);
   void AddChunk(const BucketCommand& command, const Extent& chunk, const LogPoints& log);
   void EndRestore(const BucketCommand& command, const LogPoints& log);
+  void Repeat(const BucketCommand& command, const LogPoints& log);
   void Forget(int64_t log_start_offset);
 
   // 1. local_start_ is at most index_.end_offset, and that at most the high watermark.

@@ -79,6 +79,18 @@ Result<v1::Verification> AwaitVerification(const Context& context, const std::st
   return Error{ErrorCode::kInternal, "stopped waiting; the node goes on verifying"};
 }
 
+/// Only the owner is told to upload again: any other cluster would take the backup from it.
+Error DamagedBackup(const BackupCalls& calls) {
+  const Result<v1::DescribeBackupResponse> backup = calls.Describe();
+  const bool owns = backup.ok() && backup->state() == v1::DescribeBackupResponse::RUNNING;
+  return {
+      ErrorCode::kFailedPrecondition,
+      std::string("the backup is damaged; put those objects back from a copy, or ") +
+          (owns
+               ? "upload again what the nodes still hold: `jangada bucket take-over --upload-again`"
+               : "have the cluster that owns it upload them again")};
+}
+
 Status VerifyBucket(const Context& context, bool quick) {
   const BackupCalls calls = BackupCallsOf(context);
   TRY_ASSIGN(const std::string node, calls.FindVerifier());
@@ -100,11 +112,7 @@ Status VerifyBucket(const Context& context, bool quick) {
   } else if (ended.error().empty() || ended.fault_count() > 0) {
     TRY(context.output.Print(VerificationText(ended, quick, context.output.color)));
   }
-  if (ended.fault_count() > 0) {
-    return Error{ErrorCode::kFailedPrecondition,
-                 "the backup is damaged; `jangada bucket take-over --upload-again` uploads again "
-                 "all that the nodes still hold"};
-  }
+  if (ended.fault_count() > 0) return DamagedBackup(calls);
   if (ended.error().empty()) return {};
   return Error{ErrorCode::kUnavailable, "the check ended early: " + Sentence(ended.error())};
 }

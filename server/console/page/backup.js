@@ -7,12 +7,13 @@ import { Table } from "./table.js";
 
 const code = (text) => h("code", {}, text);
 const line = (tone, label, ...text) => h("li", {}, badge(tone, label), h("span", {}, text));
+const hasProblem = (backup) => backup.nodes.some((node) => node.problem);
 
 /** Nodes' clocks differ, so a date may lie a little ahead. */
 const ageAt = (backup, ms) => (ms > 0 ? duration(Math.max(0, backup.now_ms - ms)) : UNKNOWN);
 
 function runningLine(backup) {
-  const tone = backup.nodes.some((node) => node.problem) ? "warning" : "good";
+  const tone = hasProblem(backup) ? "warning" : "good";
   if (backup.complete_ms > 0) {
     const age = `The backup is ${ageAt(backup, backup.complete_ms)} old`;
     return line(tone, "running", `${age}: it has all that was acknowledged before ${dateTime(backup.complete_ms)}.`);
@@ -27,7 +28,9 @@ function stateLine(backup) {
     case "OFF":
       return line("muted", "off", "The cluster has no bucket. ", code("object_storage.url"), " names one.");
     case "NOT_BEGUN":
-      return line("notice", "not begun", "The cluster has no topic yet, or its upgrade is not finalized.");
+      return hasProblem(backup)
+        ? line("warning", "not begun", "A node reports a problem.")
+        : line("notice", "not begun", "The backup begins with the first topic.");
     case "RESTORING": {
       const partitions = plural(backup.partitions, "partition");
       return line("notice", "restoring", `${count(backup.restored_partitions)} of ${partitions} serve.`);
@@ -42,11 +45,12 @@ function stateLine(backup) {
 function lines(backup) {
   const sweeps = backup.nodes.map((node) => node.last_sweep).filter((sweep) => sweep?.ended_ms > 0);
   const [sweep] = sweeps.sort((a, b) => b.ended_ms - a.ended_ms);
-  const holds = `${size(backup.bucket_bytes)} of ${plural(backup.partitions, "partition")}`;
+  const sizes = `${size(backup.bucket_bytes)} in chunks, ${size(backup.pending_bytes)} in tails or still to upload`;
+  const name = `generation ${backup.generation} of ${backup.backup_id}`;
   const missed = `${plural(backup.missed_records, "record")} left the cluster before a chunk held them.`;
   return [
     stateLine(backup),
-    backup.backup_id && line("muted", "holds", `${holds}, as generation ${backup.generation} of ${backup.backup_id}.`),
+    backup.backup_id && line("muted", "holds", `${plural(backup.partitions, "partition")}, as ${name}: ${sizes}.`),
     backup.missed_records > 0 && line("warning", "missed", missed),
     Number(backup.erase_ms) > Number(backup.erased_ms) &&
       line("notice", "erasing", `Deleted records are being removed, since ${dateTime(backup.erase_ms)}.`),
