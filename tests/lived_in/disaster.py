@@ -1,12 +1,13 @@
 """The loss of all disks and the restore from the bucket, for the test suite and for the run with stock clients."""
 
+import re
 import time
 from collections.abc import Callable
 from typing import Any
 
 from tests.fixture.backups import await_upload, now_ms
 from tests.lived_in.cluster import LivedInCluster
-from tests.lived_in.feature import expect_equal
+from tests.lived_in.feature import expect_equal, expect_no_findings
 
 MOST_LOST_SECONDS = 30
 
@@ -31,6 +32,11 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
         on_empty()
         cluster.do("cluster", "restore", "--apply", plan_file, "--force")  # the owner wrote within the last minute
         cluster.await_caught_up()
+    cluster.await_progress()
+    # The empty cluster knew no users and no ACLs, and librdkafka takes some refusals for fatal.
+    expect_no_findings([f"{thread.name}: {failure}" for thread in cluster.producers if thread.name.endswith("-kafka")
+                        for failure in thread.failures if re.search("authori[sz]ation|authentication", failure, re.I)],
+                       "Kafka producers that were refused")
     return lost_seconds
 
 
