@@ -49,7 +49,7 @@ struct LocalBackup::Parts {
   backup::BackupSteward steward;
   backup::RestoreDriver restore{context};
   backup::Verifier verifier{context};
-  int64_t started_ms = 0;
+  int64_t punctual_ms = 0;  // see NoteTroubles
 };
 
 LocalBackup::LocalBackup(Surroundings surroundings)
@@ -71,7 +71,7 @@ LocalBackup::~LocalBackup() = default;
 void LocalBackup::Start() {
   if (parts_ == nullptr || is_stopped_) return;
   is_started_ = true;
-  parts_->started_ms = parts_->context.NowMs();
+  parts_->punctual_ms = parts_->context.NowMs();
   ArmTimer(0);
 }
 
@@ -87,7 +87,7 @@ void LocalBackup::OnMetadata(const ClusterMetadata& before, const ClusterMetadat
   const bool has_first_topic = now.backup == nullptr && before.next_group != now.next_group;
   if (before.backup == now.backup && !has_first_topic) return;
   if (before.backup == nullptr || (before.backup->IsRestoring() && !now.backup->IsRestoring())) {
-    parts_->started_ms = parts_->context.NowMs();
+    parts_->punctual_ms = parts_->context.NowMs();
   }
   round_at_us_ = 0;
   ArmTimer(0);
@@ -111,7 +111,9 @@ void LocalBackup::Tick() {
   parts_->first_look.Work();
   parts_->rounds.StartRound();
   MakeReport([this](const v1::NodeBackup& report) {
-    backup::NoteTroubles(parts_->sources(), report, parts_->started_ms);
+    // A report has no date while a new leader of the controller writes its first image.
+    parts_->punctual_ms = std::max(parts_->punctual_ms, report.complete_ms());
+    backup::NoteTroubles(parts_->sources(), report, parts_->punctual_ms);
   });
 }
 

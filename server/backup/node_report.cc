@@ -108,7 +108,7 @@ v1::NodeBackup ReportOfNode(const ReportSources& sources,
   return report;
 }
 
-void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t started_ms) {
+void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t punctual_ms) {
   const Context& context = sources.context;
   const std::shared_ptr<const BackupState> backup = context.bucket.backup();
   if (backup != nullptr && backup->IsRestoring()) return;
@@ -121,7 +121,7 @@ void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, in
         {ErrorCode::kDataCorrupt,
          "the last sweep found " + std::to_string(report.last_sweep().fault_count())});
   }
-  const int64_t behind_ms = context.NowMs() - std::max(report.complete_ms(), started_ms);
+  const int64_t behind_ms = context.NowMs() - punctual_ms;
   const int64_t allowed_ms =
       std::max(kLeastBehindMs, kRoundsBehind * context.bucket.config().interval_ms);
   if (report.partitions() == 0 || behind_ms <= allowed_ms) return;

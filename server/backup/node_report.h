@@ -24,7 +24,7 @@ struct ReportSources {
 v1::NodeBackup ReportOfNode(const ReportSources& sources,
                             const std::vector<v1::NodeBackup>& shards);
 
-/// `started_ms`: when this node began to work on the backup.
-void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t started_ms);
+/// `punctual_ms`: the last date up to which its part was complete, or else when it began.
+void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t punctual_ms);
 
 }  // namespace jangada::server::backup
