@@ -10,17 +10,15 @@
 namespace jangada::client {
 
 inline Command WholeTable() {
-  return {.name = "jangada", .about = "", .commands = {CausesRow(),         TopicCommands(),
-                                                       ProduceRow(),        ConsumeRow(),
-                                                       OffsetsRow(),        ClusterCommands(),
-                                                       PartitionCommands(), GroupCommands(),
-                                                       QueueCommands(),     TransactionCommands(),
-                                                       NodeCommands(),      ConfigCommands(),
-                                                       UserCommands(),      AclCommands(),
-                                                       LogLevelRow(),       WaitRow(),
-                                                       RecoverRow(),        BenchCommands(),
-                                                       ProfileCommands(),   LoginRow(),
-                                                       LogoutRow(),         WhoAmIRow()}};
+  return {
+      .name = "jangada",
+      .about = "",
+      .commands = {CausesRow(),     TopicCommands(),       ProduceRow(),        ConsumeRow(),
+                   OffsetsRow(),    ClusterCommands(),     PartitionCommands(), GroupCommands(),
+                   QueueCommands(), TransactionCommands(), NodeCommands(),      ConfigCommands(),
+                   UserCommands(),  AclCommands(),         LogLevelRow(),       WaitRow(),
+                   RecoverRow(),    BucketCommands(),      BenchCommands(),     ProfileCommands(),
+                   LoginRow(),      LogoutRow(),           WhoAmIRow()}};
 }
 
 /// Every command and group below `group`, with its path.
