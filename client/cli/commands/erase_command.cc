@@ -119,8 +119,7 @@ Status Erase(const Context& context, const NodeEraseOptions& options) {
                                                    std::to_string(erasure.node.id) + ": " +
                                                    Sentence(erasure.outcome.error().message)};
   }
-  TRY(bucket);
-  return {};
+  return bucket.ok() ? Status() : bucket.error();
 }
 
 }  // namespace
