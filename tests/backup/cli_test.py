@@ -1,4 +1,4 @@
-"""The commands and metrics of the backup, against single nodes and a stand-in for S3; run by integration/cli_test.py."""
+"""The backup's commands and metrics, on single nodes with a stand-in for S3; run by integration/cli_test.py."""
 
 import json
 import pathlib
