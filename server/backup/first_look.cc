@@ -13,9 +13,9 @@ namespace {
 constexpr troubles::Trouble kAwaited{
     .kind = "restore_awaited",
     .severity = troubles::Severity::kNotice,
-    .what = "no topics, and another cluster's backup in its bucket",
-    .impact = "clients cannot have topics created automatically",
-    .next = "run `jangada cluster restore`, or create a topic"};
+    .what = "held back the automatic creation of topics",
+    .impact = "it found another cluster's backup in its bucket while it had no topics",
+    .next = "if it still has none, run `jangada cluster restore`, or create one"};
 
 }  // namespace
 

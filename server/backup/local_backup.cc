@@ -25,7 +25,7 @@ v1::NodeBackup BareReport(NodeId node, const std::string& problem) {
 }
 
 v1::NodeBackup ReportIn(NodeId node, const Result<Bytes>& answer) {
-  if (!answer.ok()) return BareReport(node, "it does not answer: " + answer.error().message);
+  if (!answer.ok()) return BareReport(node, "it does not answer");
   v1::NodeBackup report;
   if (report.ParseFromArray(answer->data(), static_cast<int>(answer->size()))) return report;
   return BareReport(node, "its answer cannot be read");

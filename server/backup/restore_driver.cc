@@ -16,9 +16,9 @@ constexpr size_t kDownloadsAtOnce = 8;
 constexpr int64_t kPauseUs = 2'000'000;
 
 constexpr troubles::Trouble kStands{.kind = "restore_stands",
-                                    .severity = troubles::Severity::kCritical,
-                                    .what = "partitions that it cannot restore",
-                                    .impact = "they serve no client",
+                                    .severity = troubles::Severity::kWarning,
+                                    .what = "failed to restore partitions",
+                                    .impact = "they serve no client until that succeeds",
                                     .next = "see `jangada bucket status`"};
 
 }  // namespace

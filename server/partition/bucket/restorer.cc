@@ -204,9 +204,13 @@ void Restorer::ProposeEnd() {
   const queues::QueueStates queues =
       former.Restored([this](uint64_t id) { return restore().QueueIdOf(id); },
                       {backup_->log_start_offset, backup_->end_offset});
+  // A chunk that was given up must leave the backup, so the downloaded log is uploaded again.
+  const bool keeps_chunks = !core_.options().restores_locally || !restore().skips_damaged;
+  const bucket::BucketState chunks =
+      keeps_chunks ? backup_->chunks : bucket::BucketState::Unused(backup_->log_start_offset);
   const bucket::BucketCommand end{.kind = bucket::BucketCommand::Kind::kEndRestore,
                                   .offset = backup_->log_start_offset,
-                                  .chunks = backup_->chunks.Encode(),
+                                  .chunks = chunks.Encode(),
                                   .queues = queues.Encode(),
                                   .is_local = core_.options().restores_locally};
   // Applying it destroys this restorer.
