@@ -134,6 +134,8 @@ class Bench:
         cluster.create(HISTORY, "remote.log.copy.disable=true", partitions=PARTITIONS)
         gigabytes = fill(cluster, HISTORY, self.options.history_megabytes)
         await_rest(pids_of(cluster))
+        local_rate = report_of(load(cluster, "consume", HISTORY))["mb_per_s"]
+        say(f"read: MB/s of a Kafka reader from the disks {local_rate:.0f}")
         alone = paced_p99(lambda: time.sleep(self.options.seconds))
 
         def uploaded() -> int:
@@ -170,12 +172,11 @@ class Bench:
             cluster.start()
             cluster.do("wait", "--caught-up")
             plain.append(self.download_rate(keys))
-            began = time.monotonic()
             read = report_of(load(cluster, "consume", HISTORY))
-            kafka.append(read["bytes"] / (time.monotonic() - began) / 1e6)
+            kafka.append(read["mb_per_s"])
             if cluster.requests("downloaded_bytes") < read["bytes"]:
                 harness.stop_with("the reader's records did not all come from the bucket")
-        say(f"read: MB/s of a Kafka reader {spread(kafka, 0)}, of a plain download {spread(plain, 0)}; "
+        say(f"read: MB/s of a Kafka reader from the bucket {spread(kafka, 0)}, of a plain download {spread(plain, 0)}; "
             f"ratio {spread([one / other for one, other in zip(kafka, plain, strict=True)])}")
 
     def memory(self, cluster: BucketCluster) -> None:
@@ -188,16 +189,24 @@ class Bench:
         before, partitions = mebibytes("VmRSS"), cluster.json("topic", "describe", HISTORY)["partitions"]
         deadline = time.monotonic() + self.options.seconds
 
+        def read_one(partition: Any) -> None:
+            offset = random.randrange(partition["end"])
+            while True:
+                fetched = raw_kafka.fetch(cluster.port("kafka", partition["leader"]), [HISTORY], 500,
+                                          partition["partition"], offset, 65_536)[HISTORY]
+                if fetched.batches:
+                    return
+                if time.monotonic() > deadline + PATIENCE:
+                    raise TimeoutError(f"no records came from offset {offset}; the last error code is {fetched.error}")
+                if fetched.error:  # leaders move back after the restart
+                    time.sleep(0.2)
+                    leader = kafka_bulk.leaders(cluster.port("kafka"))[HISTORY, partition["partition"]]
+                    partition["leader"] = leader if leader > 0 else partition["leader"]
+
         def read_at_random(_: int) -> int:
             served = 0
             while time.monotonic() < deadline:
-                one = random.choice(partitions)
-                offset, batches = random.randrange(one["end"]), b""
-                while not batches and time.monotonic() < deadline + PATIENCE:
-                    port = cluster.port("kafka", one["leader"])
-                    batches = raw_kafka.fetch(port, [HISTORY], 500, one["partition"], offset, 65_536)[HISTORY].batches
-                if not batches:
-                    raise TimeoutError(f"no records came from offset {offset} of partition {one['partition']}")
+                read_one(random.choice(partitions))
                 served += 1
             return served
         with concurrent.futures.ThreadPoolExecutor(self.options.readers) as pool:
