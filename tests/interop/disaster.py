@@ -19,7 +19,7 @@ from tests.fixture.real_s3 import MinIO
 from tests.interop import secured
 from tests.interop.program import Program, Words
 from tests.lived_in.cluster import LivedInCluster
-from tests.lived_in.disaster import lose_all_disks_and_restore
+from tests.lived_in.disaster import REFUSAL, lose_all_disks_and_restore
 from tests.lived_in.feature import expect_no_findings
 
 PATIENCE = 180  # seconds; a group waits 45 s for a member of the old cluster
@@ -54,7 +54,7 @@ class Application:
             elif word == "got":
                 self.got[rest] += 1
             elif word == "error":
-                self.errors[rest[:120]] += 1
+                self.errors[rest[:200]] += 1
         return self
 
 
@@ -69,6 +69,7 @@ class Trial:
         self._survivor = self._start("survivor")
         self._safe: set[str] = set()
         self._before_restore: set[str] = set()
+        self._lost = 0
 
     def _start(self, name: str) -> Application:
         application = Application(self._cluster, self._words, self._topic, name)
@@ -98,6 +99,8 @@ class Trial:
             stored[record["value"]].append((record["partition"], record["offset"]))
         yield from (f"{value} was acknowledged at {place}, and is stored at {stored.get(value, [])}"
                     for value, place in binding.items() if stored.get(value) != [place])
+        self._lost = len(self._before_restore - stored.keys())
+        yield from (f"the survivor was refused: {error}" for error in survivor.errors if REFUSAL.search(error))
         last = list(newcomer.acked)[-ENOUGH // 2:]
         self._await(lambda: all(survivor.listen().got[value] for value in last), "the survivor to read on")
         with contextlib.suppress(TimeoutError):
@@ -109,8 +112,8 @@ class Trial:
     def summary(self) -> str:
         survivor = self._survivor
         repeated = sum(count > 1 for count in survivor.got.values())
-        return (f"{self._client}: {len(survivor.acked)} records acknowledged, {repeated} read again; "
-                f"errors: {dict(survivor.errors.most_common(6)) or 'none'}")
+        return (f"{self._client}: {len(survivor.acked)} records acknowledged, the last {self._lost} before the "
+                f"disaster lost, {repeated} read again; errors: {dict(survivor.errors.most_common(6)) or 'none'}")
 
 
 def judge(trial: Trial) -> list[str]:

@@ -10,6 +10,7 @@ from tests.lived_in.cluster import LivedInCluster
 from tests.lived_in.feature import expect_equal, expect_no_findings
 
 MOST_LOST_SECONDS = 30
+REFUSAL = re.compile("authorization|authentication", re.IGNORECASE)
 
 
 def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], None] = lambda: None) -> float:
@@ -20,6 +21,7 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
         feature.on_positions_kept()
     promised_ms = await_upload(cluster.json, positions=True)
     with cluster.consumers_stopped():
+        cluster.await_progress()  # so some acknowledged records are likely in no tail yet
         cluster.kill(*cluster.members)
         killed_ms, killed_at = now_ms(), time.monotonic()
         cluster.wipe(*cluster.members)
@@ -35,7 +37,7 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
     cluster.await_progress()
     # The empty cluster knew no users and no ACLs, and librdkafka takes some refusals for fatal.
     expect_no_findings([f"{thread.name}: {failure}" for thread in cluster.producers if thread.name.endswith("-kafka")
-                        for failure in thread.failures if re.search("authori[sz]ation|authentication", failure, re.I)],
+                        for failure in thread.failures if REFUSAL.search(failure)],
                        "Kafka producers that were refused")
     return lost_seconds
 

@@ -16,14 +16,14 @@ class Survive {
       String value = System.getenv("NAME") + "-" + number;
       // It throws only after a fatal error; all others reach the callback.
       producer.send(Client.one(value, value), (place, error) -> System.out.println(error != null
-          ? "error of the producer: " + error.getClass().getSimpleName()
+          ? "error of the producer: " + error
           : "acked " + value + " " + place.partition() + " " + place.offset()));
       try {
         for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(1))) {
           System.out.println("got " + record.value());
         }
       } catch (KafkaException error) {
-        System.out.println("error of the consumer: " + error.getClass().getSimpleName());
+        System.out.println("error of the consumer: " + error);
       }
       Thread.sleep(50);
     }
