@@ -9,6 +9,9 @@ namespace jangada::server::backup {
 namespace {
 
 constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
+/// Far longer than a replaced leader goes on. Tails of a later term that are older than this are
+/// from before a recovery.
+constexpr int64_t kReplacedLeaderMs = 30'000;
 
 }  // namespace
 
@@ -47,7 +50,7 @@ bool PointBuilder::IsOpen(const Group& group) const {
 }
 
 bool PointBuilder::Needs(int64_t date_ms) const {
-  if (open_ > 0 || point_.newest_ms == 0) return true;
+  if (open_ > 0 || date_ms >= point_.newest_ms - kReplacedLeaderMs) return true;
   if (!wants_all_) return false;
   // Where the tail with an index is lost, an older index is better than none.
   return date_ms >= point_.floor_ms || std::ranges::any_of(groups_, [](const auto& entry) {
@@ -61,7 +64,9 @@ void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& dire
   point_.newest_ms = std::max(point_.newest_ms, date_ms);
   expected_.erase({tail.name.node, date_ms});
   if (directory.previous_ms() > 0) expected_.emplace(tail.name.node, directory.previous_ms());
-  for (const Claim& claim : ReadClaims(directory, date_ms)) AddClaim(claim, date_ms, directory);
+  const std::vector<Claim> claims = ReadClaims(directory, date_ms);
+  DropReplacedLeaders(claims, date_ms);
+  for (const Claim& claim : claims) AddClaim(claim, date_ms, directory);
   for (auto later = groups_.lower_bound(GroupId(directory.next_group())); later != groups_.end();
        ++later) {
     Group& group = later->second;
@@ -79,6 +84,32 @@ void PointBuilder::AddDamaged(const bucket::DatedKey& name, const std::string& k
   point_.faults.push_back({key, "is damaged"});
   expected_.erase({name.node, name.date_ms});
   oldest_ms_ = name.date_ms;
+}
+
+void PointBuilder::DropReplacedLeaders(const std::vector<Claim>& claims, int64_t date_ms) {
+  bool has_dropped = false;
+  for (const Claim& claim : claims) {
+    const auto found = groups_.find(claim.group);
+    if (found == groups_.end() || claim.term <= found->second.max_term) continue;
+    Group& group = found->second;
+    if (group.max_term > 0) {
+      if (group.max_term_ms - date_ms > kReplacedLeaderMs) continue;
+      if (!IsOpen(group)) ++open_;
+      group = {.is_partition = group.is_partition};
+      if (!IsOpen(group)) --open_;
+      point_.offsets.erase(claim.group);
+      later_offsets_.erase(claim.group);
+      has_dropped = true;
+    }
+    group.max_term = claim.term;
+    group.max_term_ms = date_ms;
+  }
+  if (!has_dropped) return;
+  point_.floor_ms = point_.erased_ms = kNever;
+  for (const auto& [id, group] : groups_) {
+    point_.floor_ms = std::min(point_.floor_ms, group.floor_ms);
+    point_.erased_ms = std::min(point_.erased_ms, group.erased_ms);
+  }
 }
 
 void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirectory& directory) {
@@ -100,12 +131,14 @@ void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirec
     notes.was_incomplete = claim.complete_ms == 0;
     if (!group.is_partition) group.notes.clear();
   }
-  if (is_used) point_.erased_ms = std::min(point_.erased_ms, directory.erased_ms());
+  if (is_used) group.erased_ms = std::min(group.erased_ms, directory.erased_ms());
   if (date_ms <= positions_ms_ && !group.has_position) {
     group.is_older_than_tails = false;
     group.has_position = is_used = true;
   }
-  if (is_used) point_.floor_ms = std::min(point_.floor_ms, directory.needs_from_ms());
+  if (is_used) group.floor_ms = std::min(group.floor_ms, directory.needs_from_ms());
+  point_.floor_ms = std::min(point_.floor_ms, group.floor_ms);
+  point_.erased_ms = std::min(point_.erased_ms, group.erased_ms);
   if (was_open && !IsOpen(group)) --open_;
 }
 

@@ -2,11 +2,13 @@
 // has all that it needs. Pure.
 //
 // A partition is restored from the notes of one leader: the last that was complete. Notes of one
-// term agree with each other; those of different terms need not, after a recovery.
+// term agree with each other; those of different terms need not, after a recovery. What a leader
+// wrote shortly after a tail of its successor does not count: it did not know that it was replaced.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <set>
 #include <string>
@@ -56,9 +58,16 @@ class PointBuilder {
     std::string later_queues = {};  // the oldest state behind positions_ms
     bool has_all_offsets = false;
     bool is_older_than_tails = true;
+    uint64_t max_term = 0;
+    int64_t max_term_ms = 0;  // the date of the newest tail with that term
+    // The least of the tails that it uses.
+    int64_t floor_ms = std::numeric_limits<int64_t>::max();
+    int64_t erased_ms = std::numeric_limits<int64_t>::max();
   };
 
   bool IsOpen(const Group& group) const;
+  /// Forgets what newer tails have said of groups that had a later leader by this date.
+  void DropReplacedLeaders(const std::vector<Claim>& claims, int64_t date_ms);
   void AddClaim(const Claim& claim, int64_t date_ms, const TailDirectory& directory);
   void AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms);
   void AddOffsets(const TailDirectory::OffsetsNote& note, int64_t date_ms);
