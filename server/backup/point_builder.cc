@@ -198,7 +198,9 @@ PartitionPoint PointBuilder::PointOf(const Group& group) const {
     point.last_piece_ms = notes.last_piece_ms;
     point.piece_bytes = notes.piece_bytes;
   }
-  if (!notes.chunks || notes.has_hole || (has_pieces && !pieces_follow)) {
+  // A leader that uploads again has left pieces that followed the index which it dropped.
+  const bool lacks_piece = notes.has_hole || (has_pieces && !pieces_follow);
+  if (!notes.chunks || (lacks_piece && group.complete_ms > 0)) {
     point.lack = Lack::kLostTail;
     point.complete_ms = 0;
   }
