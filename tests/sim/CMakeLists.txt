@@ -18,6 +18,14 @@ jangada_library(jangada_sim
   PUBLIC jangada_cleaner jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
   PRIVATE jangada_proto jangada_visible_batches RocksDB::rocksdb-shared jangada_log)
 
+# Its bucket. A run and these parts use each other.
+jangada_library(jangada_sim_bucket
+  SOURCES bucket/archive_reader.cc bucket/backup_model.cc bucket/bucket_plan.cc bucket/bucket_workload.cc bucket/point_watch.cc
+    bucket/restore_scene.cc bucket/restored_state.cc bucket/sim_bucket.cc
+  PUBLIC jangada_sim
+  PRIVATE jangada_log)
+target_link_libraries(jangada_sim PUBLIC jangada_sim_bucket)
+
 add_library(jangada_sim_main OBJECT main.cc)
 target_link_libraries(jangada_sim_main PRIVATE jangada_options jangada_test_options jangada_sim CLI11::CLI11 spdlog::spdlog)
 add_executable(sim $<TARGET_OBJECTS:jangada_sim_main>)

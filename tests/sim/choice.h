@@ -1,7 +1,9 @@
-// Choices from a list, by a seeded generator.
+// Choices from a list or a range, by a seeded generator.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -13,6 +15,16 @@ namespace jangada::sim {
 template <class T>
 const T& OneOf(const std::vector<T>& all, Random& random) {
   return all[random.Below(all.size())];
+}
+
+/// From low to high, each order of magnitude as likely as another. Integers all the way, so that
+/// every machine draws the same.
+inline int64_t LogUniform(Random& random, int64_t low, int64_t high) {
+  int doublings = 0;
+  while ((low << (doublings + 1)) <= high) ++doublings;
+  const int64_t from = low << random.Below(static_cast<uint64_t>(doublings) + 1);
+  return std::min<int64_t>(high,
+                           from + static_cast<int64_t>(random.Below(static_cast<uint64_t>(from))));
 }
 
 /// In an order of its own.

@@ -4,13 +4,16 @@
 #include <utility>
 
 #include "base/log.h"
+#include "tests/sim/bucket/sim_bucket.h"
 #include "tests/sim/durations.h"
 
 namespace jangada::sim {
 
-Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reached)
+Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reached,
+                 SimBucket* bucket, int first_client)
     : world_(world),
       reached_(reached),
+      bucket_(bucket),
       checks_logs_(swarm.checks_logs),
       network_(world, reached),
       checker_(judge, reached, swarm.base.max_producers),
@@ -33,6 +36,11 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
     options.config.cluster.join = i > swarm.seed_nodes;
     options.config.peer = {{"node-" + std::to_string(i), 6092}, {}};
     options.config.grpc = {{"node-" + std::to_string(i), 7092}, {}};
+    if (bucket != nullptr) {
+      options.config.object_storage.url = "s3://simulated";
+      options.open_bucket = [bucket, client = first_client + i] { return bucket->Open(client); };
+      options.bucket_tuning = &swarm.bucket.tuning;
+    }
     nodes_.push_back(
         std::make_unique<SimNode>(world, network_, reached, std::move(options), *this));
     nodes_.back()->SetDiskPace(swarm.disk);

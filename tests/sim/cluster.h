@@ -22,9 +22,14 @@
 
 namespace jangada::sim {
 
+class SimBucket;
+
 class Cluster final : public SimNode::Observer {
  public:
-  Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reached);
+  /// `bucket`: null for none. It knows a node by its id plus `first_client`, and outlives the
+  /// cluster, as `swarm` then does.
+  Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reached,
+          SimBucket* bucket = nullptr, int first_client = 0);
   ~Cluster() override;
 
   World& world() { return world_; }
@@ -32,6 +37,8 @@ class Cluster final : public SimNode::Observer {
   RaftChecker& checker() { return checker_; }
   ClientNetwork& client_network() { return client_network_; }
   Reached& reached() { return reached_; }
+  /// REQUIRES: it has one.
+  SimBucket& bucket() { return *bucket_; }
 
   /// Also one that does not belong to the cluster yet, or no longer does.
   SimNode& node(NodeId id) { return *nodes_.at(static_cast<size_t>(id.value()) - 1); }
@@ -82,6 +89,7 @@ class Cluster final : public SimNode::Observer {
  private:
   World& world_;
   Reached& reached_;
+  SimBucket* const bucket_;
   const bool checks_logs_;
   SimNetwork network_;
   RaftChecker checker_;

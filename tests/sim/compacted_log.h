@@ -53,6 +53,9 @@ class CompactedLog {
   }
   const storage::Record& At(int64_t offset) const { return Of(offset).record; }
   bool IsMarker(int64_t offset) const { return Of(offset).fate == Fate::kMarker; }
+  bool IsCommitted(int64_t offset) const { return Of(offset).fate == Fate::kCommitted; }
+  /// Of the record's transaction; -1: it is in none, or that is open.
+  int64_t MarkerOf(int64_t offset) const { return Of(offset).marker; }
   /// No transaction is open below it.
   int64_t StableOffset() const;
 

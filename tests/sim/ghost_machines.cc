@@ -46,6 +46,10 @@ LogPoints RaftChecker::PointsOf(GroupId group) const {
   return dynamic_cast<const GhostMachine&>(*ghost->second.machine).points();
 }
 
+const server::PartitionState& RaftChecker::StateOf(GroupId group) const {
+  return dynamic_cast<const GhostPartition&>(*ghosts_.at(group).machine).state();
+}
+
 size_t RaftChecker::open_transactions(GroupId group) const {
   const auto ghost = ghosts_.find(group);
   if (ghost == ghosts_.end() || ghost->second.machine == nullptr) return 0;

@@ -41,6 +41,7 @@ class GhostPartition final : public GhostMachine {
   int64_t log_start_offset() const override { return state_.log_start_offset(); }
   size_t open_transactions() const override { return state_.transactions().all().size(); }
   LogPoints points() const override;
+  const server::PartitionState& state() const { return state_; }
 
  private:
   server::PartitionState state_;

@@ -21,6 +21,7 @@ struct SimNode::Process {
   storage::MemScratch scratch;
   std::unique_ptr<storage::Cleaner> cleaner;
   std::unique_ptr<server::kafka::Dispatcher> kafka;  // outlives the broker's calls
+  std::unique_ptr<storage::ObjectStore> objects;
   std::unique_ptr<server::NodeServices> services;
   std::unique_ptr<NodeNetwork> network;
 };
@@ -179,6 +180,9 @@ bool SimNode::Start() {
   process.cleaner = std::make_unique<storage::Cleaner>(options_.cleaner, *cleaner_, *process.store,
                                                        process.scratch);
   surroundings.cleaner = process.cleaner.get();
+  if (options_.open_bucket) process.objects = options_.open_bucket();
+  surroundings.objects = process.objects.get();
+  surroundings.bucket_tuning = options_.bucket_tuning;
   surroundings.base.duplicate_checker = std::make_shared<server::DuplicateChecker>(*cleaner_);
   for (const auto& shard : shards_) {
     shard->SetEndOfTurn([network = process.network.get()] { network->Flush(); });
@@ -243,6 +247,7 @@ void SimNode::EndProcess(bool power) {
   stopping_ = false;
   ++life_;  // first: nobody is told anything by what dies now
   const std::unique_ptr<Process> process = std::move(process_);
+  process->objects.reset();  // its calls under way go as the executors' tasks did
   process->services.reset();
   process->network.reset();
 }

@@ -12,6 +12,7 @@
 #include "server/kafka/dispatcher.h"
 #include "server/node/node_services.h"
 #include "storage/cleaner/cleaner.h"
+#include "storage/objects/object_store.h"
 #include "storage/rocks/rocks_log_store.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/executor.h"
@@ -35,6 +36,9 @@ class SimNode {
     server::PartitionOptions base;
     storage::CleanerOptions cleaner;
     int shards = 2;
+    /// Gives each process its store. Empty: the node has no bucket.
+    std::function<std::unique_ptr<storage::ObjectStore>()> open_bucket = {};
+    const server::bucket::Tuning* bucket_tuning = nullptr;
   };
   /// Told of what a checker wants to see. On the world's thread.
   class Observer : public MessageObserver {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/broker/local_broker.h"
+#include "tests/sim/bucket/bucket_plan.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/nemesis.h"
@@ -30,6 +31,13 @@ bool Nemesis::StrikeCluster(const Fault& fault, Random random) {
       return true;
     }
     case FaultKind::kAbsence: return SendAway(fault, random);
+    case FaultKind::kBucketAway:
+    case FaultKind::kBucketSlow:
+    case FaultKind::kBucketFlaky: {
+      const NodeId victim = Victim(random);
+      StrikeBucket(fault, victim, random, &cluster_.bucket());
+      return true;
+    }
     case FaultKind::kAlterConfigs: AlterConfigs(random); return true;
     default: return false;
   }

@@ -69,6 +69,8 @@ class RaftChecker final : public SimNode::Observer {
   /// Transactions that have begun in the group's log and have not ended, by what is committed.
   size_t open_transactions(GroupId group) const;
   LogPoints PointsOf(GroupId group) const;
+  /// REQUIRES: the group is a partition, and has a committed entry.
+  const server::PartitionState& StateOf(GroupId group) const;
   /// In which the group has had a leader.
   raft::Term newest_term(GroupId group) const;
   uint64_t total_committed() const { return total_committed_; }

@@ -8,6 +8,8 @@
 
 #include "base/log.h"
 #include "tests/history/checker.h"
+#include "tests/sim/bucket/bucket_workload.h"
+#include "tests/sim/bucket/sim_bucket.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
@@ -46,7 +48,8 @@ class SimRun final : public Judge {
         swarm_(MakeSwarm(options.seed, options.faults)),
         world_(options.seed),
         recorder_(world_),
-        cluster_(world_, swarm_, *this, outcome_.reached),
+        bucket_(world_, swarm_.bucket.max_latency_us, outcome_.reached),
+        cluster_(world_, swarm_, *this, outcome_.reached, swarm_.bucket.is_on ? &bucket_ : nullptr),
         nemesis_(cluster_, swarm_),
         random_(world_.Stream(0x72756e)),
         metadata_(world_),
@@ -68,7 +71,8 @@ class SimRun final : public Judge {
         transactions_(clients_, cluster_, nemesis_),
         groups_(clients_, cluster_, group_watch_),
         compaction_(clients_, cluster_),
-        queues_(clients_, cluster_) {
+        queues_(clients_, cluster_),
+        backup_(clients_, cluster_, nemesis_) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
         [this](const server::groups::Command& command) { group_watch_.OnCommand(command); });
@@ -127,6 +131,7 @@ class SimRun final : public Judge {
   Outcome outcome_;
   World world_;
   Recorder recorder_;
+  SimBucket bucket_;
   Cluster cluster_;
   Nemesis nemesis_;
   Random random_;
@@ -137,6 +142,7 @@ class SimRun final : public Judge {
   GroupWorkload groups_;
   CompactionWorkload compaction_;
   QueueWorkload queues_;
+  BucketWorkload backup_;
   const std::vector<TopicPlan> topics_ = swarm_.AllTopics();
   size_t topics_made_ = 0;
   std::vector<std::unique_ptr<PartitionProducer>> producers_;
@@ -232,8 +238,9 @@ bool SimRun::Safety() {
   transactions_.Start();
   compaction_.Start();
   queues_.Start();
+  backup_.Start();
   if (swarm_.transactions.IsOn() || swarm_.compaction.IsOn() || swarm_.queues.IsOn() ||
-      swarm_.group_protocols != GroupProtocols::kClassic) {
+      swarm_.bucket.is_on || swarm_.group_protocols != GroupProtocols::kClassic) {
     FinalizeUpgrade(cluster_, world_.Stream(0x66696e616c));
   }
   prober_.emplace(clients_, cluster_, partitions);
@@ -300,6 +307,7 @@ bool SimRun::Liveness() {
   transactions_.Settle();
   compaction_.Settle();
   queues_.Settle();
+  backup_.Settle();
   if (!Elect()) return false;
   // Clients go on for a while: everything must be served again.
   const auto acknowledged_by_all = [this](const std::vector<uint64_t>& before) {
@@ -402,7 +410,8 @@ GroupId SimRun::GroupOf(const server::TopicPartition& where) {
 
 bool SimRun::SettleGroups() {
   std::string why;
-  const bool settled = RunUntil(kConvergeUs, [&] {
+  // A fetch from the bucket brings one block, and those are tiny here.
+  const bool settled = RunUntil((swarm_.bucket.is_on ? 5 : 1) * kConvergeUs, [&] {
     why = groups_.WhyNotSettled();
     return why.empty();
   });
@@ -428,6 +437,7 @@ bool SimRun::End() {
   }
   JudgeHistory();
   JudgeMetadata();
+  backup_.End();
   return !world_.stopped();
 }
 

@@ -4,21 +4,12 @@
 #include <set>
 #include <utility>
 
+#include "tests/sim/bucket/bucket_plan.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/durations.h"
 
 namespace jangada::sim {
 namespace {
-
-/// From low to high, each order of magnitude as likely as another. Integers all the way, so that
-/// every machine draws the same.
-int64_t LogUniform(Random& random, int64_t low, int64_t high) {
-  int doublings = 0;
-  while ((low << (doublings + 1)) <= high) ++doublings;
-  const int64_t from = low << random.Below(static_cast<uint64_t>(doublings) + 1);
-  return std::min<int64_t>(high,
-                           from + static_cast<int64_t>(random.Below(static_cast<uint64_t>(from))));
-}
 
 struct RaftTiming {
   int64_t heartbeat_ms;
@@ -476,6 +467,7 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   ChooseCompaction(Random(seed * 0x9e3779b97f4a7c15 + 0x636f6d70616374), faults, &swarm);
   ChooseQueue(Random(seed * 0x9e3779b97f4a7c15 + 0x7175657565), &swarm);
   if (swarm.theme == Theme::kScenes) AddScenes(Random(later.Next()), &swarm);
+  ChooseBucket(Random(seed * 0x9e3779b97f4a7c15 + 0x6275636b6574), faults, &swarm);
   return swarm;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/bucket/bucket.h"
 #include "server/config/config.h"
 #include "server/partition/partition.h"
 #include "storage/cleaner/cleaner.h"
@@ -54,6 +55,10 @@ enum class FaultKind : uint8_t {
   kNewAddress,
   kLostLog,
   kAbsence,  // only where a topic is compacted
+  // Only where there is a bucket.
+  kBucketAway,
+  kBucketSlow,
+  kBucketFlaky,
   // Scenes (scenes.h), only in worlds of their theme.
   kLateReplies,
   kFullTrim,
@@ -76,17 +81,18 @@ inline constexpr std::array<const char*, static_cast<size_t>(Theme::kCount)> kTh
 inline constexpr const char* kTransactionWorlds = "transactions";
 inline constexpr const char* kCompactionWorlds = "compaction";
 inline constexpr const char* kQueueWorlds = "queues";
+inline constexpr const char* kBucketWorlds = "bucket";
 inline constexpr const char* kConsumerProtocolWorlds = "consumer-protocol";
 
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
 inline constexpr std::array<const char*, kFaultKinds> kFaultNames = {
-    "kill",          "power",       "power-all", "pause",        "stop",          "isolate",
-    "split",         "one-way",     "bridge",    "ring",         "flap",          "slow-link",
-    "break-streams", "cut-clients", "slow-disk", "hung-disk",    "failed-sync",   "full-disk",
-    "read-errors",   "rot",         "lose-tail", "empty-disk",   "wall-jump",     "lag",
-    "transfer",      "move",        "trim",      "churn-topics", "alter-configs", "rot-meta",
-    "ambush",        "new-address", "lost-log",  "absence",      "late-replies",  "full-trim",
-    "stalled-move",
+    "kill",          "power",        "power-all", "pause",        "stop",          "isolate",
+    "split",         "one-way",      "bridge",    "ring",         "flap",          "slow-link",
+    "break-streams", "cut-clients",  "slow-disk", "hung-disk",    "failed-sync",   "full-disk",
+    "read-errors",   "rot",          "lose-tail", "empty-disk",   "wall-jump",     "lag",
+    "transfer",      "move",         "trim",      "churn-topics", "alter-configs", "rot-meta",
+    "ambush",        "new-address",  "lost-log",  "absence",      "bucket-away",   "bucket-slow",
+    "bucket-flaky",  "late-replies", "full-trim", "stalled-move",
 };
 
 /// One thing that will go wrong. `random` chooses where, when it happens.
@@ -166,6 +172,23 @@ struct QueuePlan {
   const TopicPlan& letters() const { return topics.back(); }
 };
 
+/// A bucket, to which all topics are uploaded. The wall clocks of its world are as those of a
+/// compacted one. Its options are in `config.object_storage`.
+struct BucketPlan {
+  /// How the run ends: bucket/restore_scene.h.
+  enum class Restore : uint8_t { kNone, kAfterDisaster, kAfterShutdown, kRehearsal };
+
+  bool is_on = false;
+  server::bucket::Tuning tuning;
+  int64_t max_latency_us = 0;  // of each way to it
+  std::vector<TopicPlan> tiered;
+  // What its operator does.
+  bool erases = false;
+  bool uploads_again = false;
+  bool is_slow_at_end = false;
+  Restore restore = Restore::kNone;
+};
+
 /// What the members of groups speak. Where it is mixed, each of their processes chooses.
 enum class GroupProtocols : uint8_t { kClassic, kConsumer, kMixed };
 
@@ -215,11 +238,12 @@ struct Swarm {
   int64_t commit_every_us = 500'000;
   int64_t mishap_every_us = 5'000'000;  // a member leaves, dies or stands still; 0: never
 
-  TransactionPlan transactions;  // its call_timeout_us also holds for the clients of the next two
+  TransactionPlan transactions;  // its call_timeout_us also holds for the clients of the next three
   CompactionPlan compaction;
   QueuePlan queues;
+  BucketPlan bucket;
 
-  bool HasTrueClocks() const { return compaction.IsOn() || queues.IsOn(); }
+  bool HasTrueClocks() const { return compaction.IsOn() || queues.IsOn() || bucket.is_on; }
   bool HasTransactions() const {
     return transactions.IsOn() || compaction.transactional_writers > 0;
   }

@@ -1,6 +1,7 @@
 // The questions that a Swarm answers once it is drawn, and its description for people.
 #include <algorithm>
 
+#include "tests/sim/bucket/bucket_plan.h"
 #include "tests/sim/swarm.h"
 
 namespace jangada::sim {
@@ -30,6 +31,7 @@ bool Swarm::HasTheme(const std::string& name) const {
   if (name == kTransactionWorlds) return transactions.IsOn();
   if (name == kCompactionWorlds) return compaction.IsOn();
   if (name == kQueueWorlds) return queues.IsOn();
+  if (name == kBucketWorlds) return bucket.is_on;
   if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
   return name == kThemeNames[static_cast<size_t>(theme)];
 }
@@ -83,6 +85,7 @@ std::string Swarm::Describe() const {
            " deliveries" + (queues.grows ? ", grows" : "") + (queues.trims ? ", trims" : "") +
            (queues.redrives ? ", redrives" : "") + "\n";
   }
+  if (bucket.is_on) out += DescribeBucket(*this);
   return out;
 }
 

@@ -27,6 +27,8 @@ class World {
   /// A stream of random numbers of its own for each `purpose`, so that what one part of the run
   /// draws does not change what another gets.
   Random Stream(uint64_t purpose) const { return Random(seed_ * 0x9e3779b97f4a7c15 + purpose); }
+  /// From now on every purpose gets another stream: a second cluster must not draw the first's ids.
+  void RenewStreams() { seed_ = Stream(0).Next(); }
 
   void After(int64_t delay_us, Callback<> task);
 
@@ -69,7 +71,7 @@ class World {
 
   static inline World* traced_ = nullptr;
 
-  const uint64_t seed_;
+  uint64_t seed_;
   int64_t now_us_ = 0;
   uint64_t events_ = 0;
   uint64_t last_order_ = 0;

@@ -1,0 +1,228 @@
+#include "tests/sim/bucket/point_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "server/backup/point_builder.h"
+#include "server/bucket/block.h"
+#include "server/bucket/envelope.h"
+#include "server/controller/records.h"
+
+namespace jangada::sim {
+namespace {
+
+namespace backup = server::backup;
+namespace bucket = server::bucket;
+
+std::string TailsFolderOf(const PointWatch::Point& point) {
+  return bucket::TailsFolder(point.query.backup, point.query.generation);
+}
+
+/// Since the world began, as its log lines show time.
+std::string Moment(int64_t date_ms) {
+  return std::to_string(date_ms - NodeClock::kEpochMs) + " ms";
+}
+
+}  // namespace
+
+PointWatch::PointWatch(ClientContext& context, BackupModel& model)
+    : context_(context), model_(model) {
+  constexpr int64_t kErrorOfWrongClockMs = 2'000;
+  const std::vector<Fault>& faults = context.swarm.faults;
+  if (std::ranges::find(faults, FaultKind::kWallJump, &Fault::kind) != faults.end()) {
+    clock_error_ms_ = kErrorOfWrongClockMs;
+  }
+}
+
+void PointWatch::OnPut(const std::string& key, const Bytes& contents, const Bytes* former) {
+  if (former != nullptr && *former != contents) context_.judge.Fail("object-overwritten", key);
+  if (key.find("/tails/") == std::string::npos || tails_.contains(key)) return;
+  const bucket::DatedKey name = *bucket::DatedKey::Parse(key);
+  Tail& tail = tails_[key];
+  tail.directory =
+      backup::DecodeDirectory(contents.view().substr(0, static_cast<size_t>(name.head_bytes)), key)
+          .value();
+  for (const backup::Claim& claim : backup::ReadClaims(tail.directory, name.date_ms)) {
+    log::Debug("tail of node {} at {}: group {} term {} complete at {}", name.node.value(),
+               Moment(name.date_ms), claim.group.value(), claim.term,
+               claim.complete_ms == 0 ? "no time" : Moment(claim.complete_ms));
+    const std::pair where(key.substr(0, key.rfind('/') + 1), claim.group);
+    int64_t& first_ms = first_claims_.try_emplace(where, name.date_ms).first->second;
+    first_ms = std::min(first_ms, name.date_ms);
+  }
+  const auto judge = [&](const backup::TailDirectory::PartitionNote& note, const Bytes& block) {
+    const GroupId group(note.group());
+    const auto topic = model_.metadata().FindTopicOfGroup(group);
+    if (topic == nullptr) return;
+    Excerpt held = model_.JudgeBatches(model_.Of(group), key,
+                                       bucket::DecodeBlock(block, note.piece().crc()).value(),
+                                       {note.piece().base_offset(), note.piece().end_offset()});
+    if (topic->configs.contains("cleanup.policy")) tail.records[group] = std::move(held.records);
+  };
+  CHECK(backup::VisitPieces(contents, name, key, judge).ok());
+}
+
+// ---- loading ----
+
+std::optional<PointWatch::Point> PointWatch::Load(const Objects& objects, int64_t until_ms,
+                                                  std::optional<int64_t> positions_ms) const {
+  const std::shared_ptr<const server::BackupState> state = model_.metadata().backup;
+  if (state == nullptr) return std::nullopt;
+  for (uint32_t generation = state->generation + 1; generation-- > 0;) {
+    const std::string folder = bucket::ImagesFolder(state->id, generation);
+    const auto image = objects.upper_bound(bucket::KeyBefore(folder, until_ms));
+    if (image == objects.end() || !image->first.starts_with(folder)) continue;
+    Point point{.query = {state->id, generation, until_ms, positions_ms}};
+    point.image =
+        server::record::DecodeMetadata(bucket::Unseal(image->second.view(), image->first).value())
+            .value();
+    point.image_ms = bucket::DatedKey::Parse(image->first)->date_ms;
+    if (!positions_ms) {
+      Point first = point;
+      AddTails(objects, &first);
+      const int64_t complete_ms = first.complete_ms > 0 ? first.complete_ms : first.newest_ms;
+      point.query.positions_ms =
+          std::max<int64_t>(0, complete_ms - context_.swarm.bucket.tuning.positions_margin_ms);
+    }
+    AddTails(objects, &point);
+    return point;
+  }
+  return std::nullopt;
+}
+
+void PointWatch::AddTails(const Objects& objects, Point* point) const {
+  const std::string folder = TailsFolderOf(*point);
+  backup::PointBuilder builder(point);
+  for (auto at = objects.upper_bound(bucket::KeyBefore(folder, point->query.until_ms));
+       at != objects.end() && at->first.starts_with(folder); ++at) {
+    const bucket::DatedKey name = *bucket::DatedKey::Parse(at->first);
+    if (!builder.Needs(name.date_ms)) break;
+    builder.Add({name, std::ssize(at->second)}, tails_.at(at->first).directory);
+  }
+  builder.Finish();
+}
+
+std::map<BackupModel::Position, int64_t> PointWatch::PositionsIn(
+    const backup::ConsumerGroups& groups) {
+  std::map<BackupModel::Position, int64_t> positions;
+  for (const auto& [name, group] : groups) {
+    if (group.offsets().empty()) continue;
+    const server::groups::Command command = server::groups::DecodeCommand(group.offsets()).value();
+    for (const auto& [topic, offsets] : std::get<server::groups::CommitCommand>(command).topics) {
+      for (const auto& [partition, committed] : offsets.partitions) {
+        positions[{name, offsets.topic_id, partition}] = committed.offset;
+      }
+    }
+  }
+  return positions;
+}
+
+// ---- judging ----
+
+void PointWatch::Fail(const char* rule, const Point& point, GroupId group,
+                      const std::string& what) {
+  const int64_t until_ms = std::min(point.query.until_ms, context_.NowMs());
+  context_.judge.Fail(rule, "the moment " + Moment(until_ms) + " of generation " +
+                                std::to_string(point.query.generation) + ", group " +
+                                std::to_string(group.value()) + ": " + what);
+}
+
+void PointWatch::Judge(const Objects& objects, const Point& point) {
+  context_.reached.Count(Rare::kPointJudged);
+  for (const Point::Fault& fault : point.faults) {
+    Fail("point-damaged", point, GroupId(), fault.key + " " + fault.what);
+  }
+  if (point.newest_ms > 0 && !point.reaches_floor) {
+    Fail("point-damaged", point, GroupId(), "it needs the tails from " + Moment(point.floor_ms));
+  }
+  for (const auto& [group, partition] : point.partitions) {
+    // The model has not followed the last entries of a purged topic.
+    if (model_.metadata().FindGroup(group) == nullptr) continue;
+    JudgeRecords(objects, point, group);
+    const std::string& queues = partition.backup->queues;
+    if (queues.empty()) continue;
+    const std::map<std::string, int64_t>& states = model_.Of(group).queue_states;
+    const auto state = states.find(queues);
+    JudgePosition(point, group, state == states.end() ? std::nullopt : std::optional(state->second),
+                  "the state of its queues");
+  }
+  for (const auto& [shard, groups] : point.offsets) {
+    for (const auto& [position, offset] : PositionsIn(groups)) {
+      JudgePosition(point, shard, model_.CommittedAt(position, offset),
+                    "offset " + std::to_string(offset) + " of " + std::get<0>(position));
+    }
+  }
+}
+
+void PointWatch::JudgeRecords(const Objects& objects, const Point& point, GroupId group) {
+  const backup::PartitionPoint& partition = point.partitions.at(group);
+  const server::PartitionBackup& backup = *partition.backup;
+  const PartitionModel& model = model_.Of(group);
+  const auto fail = [&](const char* rule, const std::string& what) {
+    Fail(rule, point, group, "in term " + std::to_string(partition.term) + ", " + what);
+  };
+  if (partition.lack == backup::PartitionPoint::Lack::kLostTail) {
+    return fail("point-damaged", "it lacks a tail");
+  }
+  if (backup.log_start_offset > model.log.points().log_start) {
+    return fail("point-incomplete", "it starts at " + std::to_string(backup.log_start_offset));
+  }
+  Excerpt held{.from = backup.log_start_offset, .to = backup.log_start_offset};
+  for (const auto& [key, extent] : model_.Named(model, backup.chunks.index(), held.from)) {
+    if (!objects.contains(key)) return fail("point-damaged", "it names the absent chunk " + key);
+    if (extent.base_offset > held.to) break;
+    for (const storage::Record& record : model_.ChunkAt(key).records) {
+      if (record.offset >= held.to) held.records.push_back(record);
+    }
+    held.to = extent.end_offset;
+  }
+  held.to = FollowPieces(point, group, &held);
+  if (held.to != backup.end_offset) {
+    return fail("point-damaged", "no object continues at offset " + std::to_string(held.to));
+  }
+  if (!held.records.empty()) {
+    model_.Report("a restore point", model, model.log.JudgeReplica(held, /*cleaned_to=*/0));
+  }
+  // A leader learns late that it was replaced.
+  const int64_t error_ms = context_.swarm.bucket.tuning.positions_margin_ms + clock_error_ms_;
+  const int64_t acknowledged = model.AcknowledgedBefore(partition.complete_ms - error_ms);
+  if (backup.end_offset >= acknowledged) return;
+  fail("point-incomplete", "it ends at " + std::to_string(backup.end_offset) + ", and " +
+                               std::to_string(acknowledged) + " was acknowledged long before " +
+                               Moment(partition.complete_ms));
+}
+
+int64_t PointWatch::FollowPieces(const Point& point, GroupId group, Excerpt* held) const {
+  const backup::PartitionPoint& partition = point.partitions.at(group);
+  int64_t end = held->to;
+  for (const Point::Tail& listed : point.tails) {
+    const int64_t date_ms = listed.name.date_ms;
+    if (date_ms < partition.first_piece_ms || date_ms > partition.last_piece_ms) continue;
+    const Tail& tail = tails_.at(listed.name.In(TailsFolderOf(point)));
+    for (const backup::TailDirectory::PartitionNote& note : tail.directory.partitions()) {
+      if (note.group() != group.value() || note.term() != partition.term) continue;
+      if (note.piece().base_offset() > end || note.piece().end_offset() <= end) continue;
+      if (const auto kept = tail.records.find(group); kept != tail.records.end()) {
+        std::ranges::copy_if(kept->second, std::back_inserter(held->records),
+                             [end](const storage::Record& one) { return one.offset >= end; });
+      }
+      end = note.piece().end_offset();
+    }
+  }
+  return end;
+}
+
+/// Where the backup began after the date of the positions, its first ones must do.
+void PointWatch::JudgePosition(const Point& point, GroupId group,
+                               std::optional<int64_t> committed_ms, const std::string& what) {
+  if (!committed_ms) return Fail("position-ahead", point, group, what + " was never committed");
+  const int64_t first_ms = first_claims_.at({TailsFolderOf(point), group});
+  if (point.complete_ms == 0 || first_ms > point.positions_ms) return;
+  if (*committed_ms <= point.complete_ms + clock_error_ms_) return;
+  Fail("position-ahead", point, group,
+       what + " is from " + Moment(*committed_ms) + ", and the records are complete at " +
+           Moment(point.complete_ms));
+}
+
+}  // namespace jangada::sim
