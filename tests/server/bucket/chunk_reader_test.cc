@@ -1,0 +1,107 @@
+// A partition with a million chunks, and the contract of the bucket that the tests here use.
+#include "server/bucket/chunk_reader.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <set>
+
+#include "server/bucket/bucket.h"
+#include "server/bucket/keys.h"
+#include "tests/sim/bucket/sim_bucket.h"
+#include "tests/sim/executor.h"
+#include "tests/storage/objects/object_store_contract.h"
+
+namespace jangada::storage {
+namespace {
+
+class SimulatedStore final : public StoreUnderTest {
+ public:
+  ObjectStore& store() override { return *store_; }
+  Executor& executor() override { return executor_; }
+  void RunUntil(const std::function<bool()>& condition) override {
+    while (!condition()) CHECK(world_.Step(INT64_MAX));
+  }
+  sim::Objects& objects() { return bucket_.objects(); }
+
+ private:
+  sim::Reached reached_;
+  sim::World world_{1};
+  sim::NodeClock clock_{world_};
+  sim::SimExecutor executor_{world_, clock_, "test", [] { return 1; }};
+  sim::SimBucket bucket_{world_, 1'000, reached_};
+  std::unique_ptr<ObjectStore> store_ = bucket_.Open(1);
+};
+
+std::unique_ptr<StoreUnderTest> MakeSimulatedStore() { return std::make_unique<SimulatedStore>(); }
+INSTANTIATE_TEST_SUITE_P(Simulated, ObjectStoreContract, ::testing::Values(&MakeSimulatedStore));
+
+namespace bucket = server::bucket;
+
+constexpr int64_t kManyChunks = 1'000'000;
+
+/// One record a chunk, whose timestamp is its offset. Only the pages and the wanted chunks are
+/// stored. Returns the most extents that the index has held.
+size_t AddManyChunks(const std::set<int64_t>& wanted, bucket::ChunkIndex* index,
+                     sim::Objects* objects) {
+  const bucket::Tuning tuning;
+  size_t most_extents = 0;
+  for (int64_t offset = 0; offset < kManyChunks; ++offset) {
+    bucket::ChunkBuilder builder({.serial = static_cast<uint64_t>(offset)}, offset, 100);
+    builder.Add(
+        {.base_offset = offset, .record_count = 1, .payload = Bytes(std::to_string(offset))},
+        offset, true);
+    const bucket::BuiltChunk built = std::move(builder).FinishAfter(*index, tuning.page_extents);
+    index->Add(built.extent, built.page);
+    most_extents = std::max(most_extents, index->extents.size());
+    if (!built.page && !wanted.contains(offset)) continue;
+    (*objects)[bucket::ChunkKey("p/", built.extent.id)] =
+        Bytes(built.parts.front().ToString() + built.parts.back().ToString());
+  }
+  return most_extents;
+}
+
+TEST(ChunkReader, AMillionChunksTakeASmallIndexAndAThousandReadersABoundedCache) {
+  constexpr size_t kCacheBytes = 256 << 10;
+  constexpr size_t kLevels = 4;  // 32 to the fourth is above a million
+  Random random(1);
+  std::set<int64_t> offsets{0, kManyChunks - 1};
+  while (offsets.size() < 1'000) offsets.insert(static_cast<int64_t>(random.Below(kManyChunks)));
+  SimulatedStore store;
+  bucket::ChunkIndex index;
+  EXPECT_LT(AddManyChunks(offsets, &index, &store.objects()), 32 * kLevels);
+
+  bucket::ChunkReader reader(store.store(), store.executor(), nullptr, kCacheBytes);
+  const auto log = std::make_shared<bucket::RemoteLog>(bucket::RemoteLog{"p/", index.extents});
+  size_t answers = 0;
+  for (const int64_t offset : offsets) {
+    reader.Read(log, offset, 1, bucket::ChunkReader::kNoDeadline, store.executor(),
+                [&answers, offset](const Result<bucket::RemoteRecords>& read) {
+                  ++answers;
+                  ASSERT_EQ(Told(read), "ok");
+                  EXPECT_EQ(read->entries.at(0).payload.view(), std::to_string(offset));
+                });
+  }
+  size_t most_bytes = 0;
+  store.RunUntil([&] {
+    most_bytes = std::max(most_bytes, reader.cache_bytes());
+    return answers == offsets.size();
+  });
+  EXPECT_LE(most_bytes, kCacheBytes);
+  EXPECT_GT(most_bytes, kCacheBytes / 2);
+  // A page of each level above the first, a footer and a block.
+  const uint64_t gets = store.store().counters().gets;
+  EXPECT_LE(gets, (kLevels + 1) * offsets.size());
+
+  const int64_t wanted = *offsets.lower_bound(kManyChunks / 3);
+  std::optional<int64_t> found;
+  reader.SeekTime(log, 0, wanted, store.executor(), [&found](const auto& offset) {
+    found = offset.ok() ? offset->value_or(-1) : -2;
+  });
+  store.RunUntil([&found] { return found.has_value(); });
+  EXPECT_EQ(found, wanted);
+  EXPECT_LE(store.store().counters().gets - gets, kLevels);
+}
+
+}  // namespace
+}  // namespace jangada::storage

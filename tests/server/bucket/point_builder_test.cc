@@ -1,0 +1,90 @@
+// Which leader's tails a restore point takes for a partition.
+#include "server/backup/point_builder.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <vector>
+
+namespace jangada::server::backup {
+namespace {
+
+class PointOfTails : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kGroup = 1;
+  /// A tail of the node whose id is the term. It has an empty index, and one piece.
+  struct Written {
+    int64_t date_ms = 0;
+    uint64_t term = 0;
+    OffsetRange piece;
+    int64_t needs_from_ms = date_ms;
+    bool is_complete = true;
+  };
+
+  /// `tails`: the newest first.
+  const PartitionPoint& Build(const std::vector<Written>& tails) {
+    auto topic = std::make_shared<TopicInfo>();
+    topic->partitions.emplace_back().group = GroupId(kGroup);
+    point_.image.PutTopic(topic);
+    PointBuilder builder(&point_);
+    for (const Written& tail : tails) {
+      if (!builder.Needs(tail.date_ms)) break;
+      builder.Add({{tail.date_ms, NodeId(static_cast<int32_t>(tail.term)), 1}, 2},
+                  DirectoryOf(tail));
+    }
+    builder.Finish();
+    return point_.partitions.at(GroupId(kGroup));
+  }
+
+  static TailDirectory DirectoryOf(const Written& tail) {
+    TailDirectory directory;
+    directory.set_next_group(kGroup + 1);
+    directory.set_needs_from_ms(tail.needs_from_ms);
+    WriteClaims({{GroupId(kGroup), tail.term, tail.is_complete ? tail.date_ms : 0}}, tail.date_ms,
+                &directory);
+    TailDirectory::PartitionNote* note = directory.add_partitions();
+    note->set_group(kGroup);
+    note->set_term(tail.term);
+    note->set_chunks(bucket::BucketState().Encode());
+    note->mutable_piece()->set_base_offset(tail.piece.first);
+    note->mutable_piece()->set_end_offset(tail.piece.end);
+    return directory;
+  }
+
+  RestorePoint point_{.query = {.backup = {}, .until_ms = INT64_MAX, .positions_ms = INT64_MAX}};
+};
+
+TEST_F(PointOfTails, TheTailsOfAReplacedLeaderDoNotCount) {
+  // The sweep has taken the tail that the leader of term 1 needs.
+  const PartitionPoint& partition =
+      Build({{.date_ms = 100'000, .term = 1, .piece = {5, 10}, .needs_from_ms = 90'000},
+             {.date_ms = 99'000, .term = 2, .piece = {0, 30}}});
+  EXPECT_EQ(partition.term, 2U);
+  EXPECT_EQ(partition.backup->end_offset, 30);
+  EXPECT_EQ(point_.complete_ms, 99'000);
+  EXPECT_TRUE(point_.reaches_floor);
+}
+
+TEST_F(PointOfTails, ASuccessorIsFoundBehindATailThatNeedsNoOther) {
+  EXPECT_EQ(Build({{100'000, 1, {0, 10}}, {96'000, 2, {0, 30}}}).term, 2U);
+}
+
+TEST_F(PointOfTails, ALaterTermFromLongBeforeDoesNotCount) {
+  EXPECT_EQ(Build({{900'000, 1, {0, 10}, /*needs_from_ms=*/1}, {100'000, 2, {0, 30}}}).term, 1U);
+}
+
+TEST_F(PointOfTails, APartitionThatIsUploadedAgainLacksNoTail) {
+  const PartitionPoint& partition = Build(
+      {{.date_ms = 100'000, .term = 1, .piece = {}, .is_complete = false}, {99'000, 1, {20, 30}}});
+  EXPECT_EQ(partition.lack, PartitionPoint::Lack::kUploading);
+  EXPECT_EQ(partition.backup->end_offset, 0);
+}
+
+TEST_F(PointOfTails, ACompletePartitionWhosePiecesHaveAHoleLacksATail) {
+  const PartitionPoint& partition = Build({{100'000, 1, {20, 30}}, {99'000, 1, {0, 10}}});
+  EXPECT_EQ(partition.lack, PartitionPoint::Lack::kLostTail);
+  EXPECT_EQ(partition.backup->end_offset, 10);
+}
+
+}  // namespace
+}  // namespace jangada::server::backup

@@ -1,0 +1,131 @@
+// A tiered partition on one simulated node: what its searches cost, and what retention makes of a
+// timestamp in the future.
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/backup/backup_admin.h"
+#include "server/cluster/feature_level.h"
+#include "storage/record_batch/record_batch.h"
+#include "tests/sim/bucket/director.h"
+#include "tests/sim/bucket/sim_bucket.h"
+#include "tests/sim/finalization.h"
+
+namespace jangada::sim {
+namespace {
+
+Swarm OneNodeWithABucket() {
+  Swarm swarm;
+  swarm.nodes = swarm.seed_nodes = swarm.shards = 1;
+  swarm.drift_ppm = {0};
+  swarm.config.cluster.seed_nodes = {{NodeId(1), {"node-1", 6092}}};
+  swarm.config.object_storage.interval_ms = 100;
+  swarm.config.object_storage.chunk_bytes = 1'000;
+  swarm.base.retention_check_us = kSecond;
+  swarm.bucket.is_on = true;
+  swarm.bucket.tuning.block_bytes = 250;
+  swarm.bucket.tuning.page_extents = 4;
+  return swarm;
+}
+
+class TieredPartition : public ::testing::Test, public Judge {
+ protected:
+  void SetUp() override {
+    cluster_.node(NodeId(1)).Start();
+    FinalizeUpgrade(cluster_, Random(1));
+    server::CreateTopic request;
+    request.name = where_.topic;
+    request.partitions = request.replication_factor = 1;
+    request.configs = {{"remote.storage.enable", "true"},
+                       {"local.retention.ms", "200"},
+                       {"retention.ms", "3600000"},
+                       {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}};
+    Call<Uuid>(
+        [&](auto& node, auto reply) { node.broker().CreateTopic(request, std::move(reply)); });
+  }
+  void Fail(const std::string& checker, const std::string& what) override {
+    ADD_FAILURE() << checker << ": " << what;
+  }
+
+  template <class T>
+  T Call(const Director::Question<T>& question) {
+    return director_.Insist(question).value();
+  }
+  int64_t NowMs() const { return NodeClock::kEpochMs + (world_.now_us() / kMs); }
+  void Write(const std::vector<int64_t>& timestamps_ms) {
+    storage::BatchBuilder builder;
+    for (const int64_t ms : timestamps_ms) builder.Add({.timestamp_ms = ms, .value = "value"});
+    const server::ProduceRequest request{.where = where_, .batch = builder.Build().value()};
+    Call<server::ProduceResult>(
+        [&](auto& node, auto reply) { node.broker().Produce(request, std::move(reply)); });
+  }
+  int64_t OffsetAt(int64_t which) {
+    return Call<server::ListedOffset>([&](auto& node, auto reply) {
+             node.broker().ListOffset(where_, which, std::move(reply));
+           })
+        .offset;
+  }
+  void AwaitOffset(int64_t which, int64_t offset) {
+    (void)director_.Await([&] { return OffsetAt(which) == offset ? "" : "not yet"; });
+    ASSERT_EQ(OffsetAt(which), offset);
+  }
+  uint64_t Gets() {
+    const auto backup = Call<v1::DescribeBackupResponse>(
+        [](auto& node, auto reply) { node.services().backup().Describe(std::move(reply)); });
+    return backup.nodes(0).requests().gets();
+  }
+
+  const server::TopicPartition where_{"archive", 0};
+  const Swarm swarm_ = OneNodeWithABucket();
+  Reached reached_;
+  World world_{1};
+  SimBucket bucket_{world_, kMs, reached_};
+  Cluster cluster_{world_, swarm_, *this, reached_, &bucket_};
+  Director director_{cluster_, Random(1)};
+};
+
+TEST_F(TieredPartition, ASearchByTimeFindsNoDeletedRecordAndTakesFewRequests) {
+  constexpr int64_t kRecords = 2'000;
+  constexpr int64_t kBatch = 4;
+  const int64_t first_ms = NowMs() - (10 * kRecords);
+  const auto time_of = [first_ms](int64_t offset) { return first_ms + offset; };
+  // The newest timestamp of all is that of a record which is deleted, in a batch which stays.
+  Write({time_of(0), time_of(2 * kRecords), time_of(2), time_of(3)});
+  for (int64_t at = kBatch; at < kRecords; at += kBatch) {
+    Write({time_of(at), time_of(at + 1), time_of(at + 2), time_of(at + 3)});
+  }
+  AwaitOffset(server::kEarliestLocalOffset, kRecords);
+  Call<int64_t>(
+      [&](auto& node, auto reply) { node.broker().DeleteRecords(where_, 2, std::move(reply)); });
+  ASSERT_GT(bucket_.objects().size(), 50U);
+
+  const std::map<int64_t, int64_t> offsets_by_question = {
+      {time_of(0), 2},         {time_of(3), 3},
+      {time_of(1'001), 1'001}, {time_of(kRecords - 1), kRecords - 1},
+      {time_of(kRecords), -1}, {server::kMaxTimestampOffset, kRecords - 1}};
+  for (const auto& [question, offset] : offsets_by_question) {
+    const uint64_t before = Gets();
+    EXPECT_EQ(OffsetAt(question), offset) << question - first_ms;
+    director_.RunFor(kSecond);  // for what it reads ahead
+    EXPECT_LE(Gets() - before, 25U) << question - first_ms;
+  }
+}
+
+TEST_F(TieredPartition, ATimestampInTheFutureStopsNeitherTieringNorRetention) {
+  constexpr int64_t kCenturyMs = int64_t{100} * 365 * 86'400'000;
+  Write({NowMs() + kCenturyMs});
+  AwaitOffset(server::kEarliestLocalOffset, 1);  // a chunk with no date to believe
+  Write({NowMs(), NowMs() + kCenturyMs});
+  Write({NowMs()});
+  AwaitOffset(server::kEarliestLocalOffset, 4);
+  EXPECT_EQ(OffsetAt(server::kEarliestOffset), 0);
+  EXPECT_EQ(OffsetAt(NowMs() + (kCenturyMs / 2)), 0);
+
+  cluster_.node(NodeId(1)).clock().Synchronize(/*ahead_ms=*/3'700'000);
+  AwaitOffset(server::kEarliestOffset, 4);
+}
+
+}  // namespace
+}  // namespace jangada::sim
