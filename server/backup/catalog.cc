@@ -134,7 +134,8 @@ void ChooseBackup(const Context& context, const std::string& named, Callback<Res
   if (const std::optional<Uuid> id = Uuid::Parse(named)) return done(*id);
   if (!named.empty()) {
     return done(Error{ErrorCode::kInvalidArgument,
-                      "a backup's id has 36 characters, as `jangada bucket status` shows it"});
+                      "a backup's id has 36 characters; without --backup the command names those "
+                      "that there are"});
   }
   if (const auto own = context.bucket.backup(); own && HasRecordTopics(*context.metadata.Get())) {
     return done(own->id);

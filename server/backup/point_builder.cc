@@ -185,12 +185,18 @@ PartitionPoint PointBuilder::PointOf(const Group& group) const {
                        .chunks = notes.chunks,
                        .log_start_offset = std::max<int64_t>(notes.log_start_offset, 0)};
   PartitionBackup backup{.chunks = notes.chunks.value_or(bucket::BucketState()),
-                         .log_start_offset = std::max(point.log_start_offset, notes.empty_at)};
+                         .log_start_offset = point.log_start_offset};
   backup.chunks.Trim(backup.log_start_offset, kNever);
+  // A topic that is no longer uploaded has chunks only if they hold records that the disks do not.
+  if (backup.chunks.index().extents.empty() && notes.empty_at > backup.log_start_offset) {
+    backup.log_start_offset = notes.empty_at;
+    backup.chunks.Trim(backup.log_start_offset, kNever);
+  }
   backup.end_offset = backup.chunks.index().end_offset;
   // The backup began after the positions were to be taken: its first ones must do.
   backup.queues = group.queues.value_or(group.is_older_than_tails ? group.later_queues : "");
-  const bool has_pieces = notes.pieces_from >= 0 && notes.pieces_end > backup.end_offset;
+  const bool has_pieces =
+      notes.empty_at == 0 && notes.pieces_from >= 0 && notes.pieces_end > backup.end_offset;
   const bool pieces_follow = has_pieces && notes.pieces_from <= backup.end_offset;
   if (pieces_follow) {
     backup.end_offset = notes.pieces_end;
@@ -204,7 +210,11 @@ PartitionPoint PointBuilder::PointOf(const Group& group) const {
     point.lack = Lack::kLostTail;
     point.complete_ms = 0;
   }
-  if (notes.empty_at > 0) point.lack = Lack::kNotUploaded;
+  if (notes.empty_at > 0) {
+    point.lack = Lack::kNotUploaded;
+    backup.end_offset = std::max(backup.end_offset, notes.empty_at);
+    backup.ends_with_hole = true;
+  }
   point.backup = std::make_shared<const PartitionBackup>(std::move(backup));
   return point;
 }

@@ -189,6 +189,38 @@ void RestoreIfEmpty(const Context& context, const v1::ApplyRestoreRequest& reque
   LoadPoint(context, query, std::move(on_point));
 }
 
+// ---- a take-over ----
+
+void BeginGeneration(const Context& context, const std::shared_ptr<const BackupState>& backup,
+                     const v1::TakeOverBackupRequest& request, Callback<Result<uint32_t>> done) {
+  auto on_owner = [=, &context, done = std::move(done)](Result<Owner> owner) mutable {
+    if (!owner.ok() && owner.error().code == ErrorCode::kNotFound && request.upload_again()) {
+      owner = Owner{.generation = backup->generation};
+    }
+    if (!owner.ok()) return done(owner.error());
+    const bool owns =
+        owner->is_this_cluster && owner->generation == backup->generation && !backup->is_read_only;
+    if (owns && !request.upload_again()) return done(backup->generation);
+    if (const Status silent = CheckSilent(context, *owner); !silent.ok() && !request.force()) {
+      return done(silent.error());
+    }
+    const uint32_t generation = std::max(owner->generation, backup->generation) + 1;
+    // While another cluster owned the backup, its sweep may have taken chunks that this one names.
+    const bool uploads_again = request.upload_again() || !owner->is_this_cluster;
+    BackupChange change{
+        .kind = BackupChange::Kind::kTakeOver,
+        .state = {.generation = generation, .first_generation = uploads_again ? generation : 0}};
+    Callback<Status> answer = [generation, done = std::move(done)](const Status& taken) mutable {
+      taken.ok() ? done(generation) : done(taken.error());
+    };
+    ClaimGeneration(context, backup->id, generation,
+                    [&context, change, answer = std::move(answer)](const Status& claimed) mutable {
+                      claimed.ok() ? context.Submit(change, std::move(answer)) : answer(claimed);
+                    });
+  };
+  FindOwner(context, backup->id, std::move(on_owner));
+}
+
 }  // namespace
 
 void PlanRestore(const Context& context, const v1::PlanRestoreRequest& request,
@@ -227,32 +259,26 @@ void TakeOver(const Context& context, const v1::TakeOverBackupRequest& request,
                           ? "the cluster has no backup yet; see `jangada bucket status`"
                           : "the cluster is still being restored; wait for that"});
   }
-  auto on_owner = [=, &context, done = std::move(done)](Result<Owner> owner) mutable {
-    if (!owner.ok() && owner.error().code == ErrorCode::kNotFound && request.upload_again()) {
-      owner = Owner{.generation = backup->generation};
+  const std::optional<RestoreState>& restore = backup->restore;
+  const bool is_rehearsal =
+      restore && backup->is_read_only && backup->generation == restore->source_generation;
+  if (!is_rehearsal || request.upload_again()) {
+    return BeginGeneration(context, backup, request, std::move(done));
+  }
+  // While the owner keeps the moment of a rehearsal, it keeps all chunks that the rehearsal names.
+  auto on_point = [&context, backup, request,
+                   done = std::move(done)](const Result<PointPtr>& point) mutable {
+    if (!point.ok() && point.error().code != ErrorCode::kNotFound) return done(point.error());
+    if (point.ok() && (*point)->reaches_floor) {
+      return BeginGeneration(context, backup, request, std::move(done));
     }
-    if (!owner.ok()) return done(owner.error());
-    const bool owns =
-        owner->is_this_cluster && owner->generation == backup->generation && !backup->is_read_only;
-    if (owns && !request.upload_again()) return done(backup->generation);
-    if (const Status silent = CheckSilent(context, *owner); !silent.ok() && !request.force()) {
-      return done(silent.error());
-    }
-    const uint32_t generation = std::max(owner->generation, backup->generation) + 1;
-    // While another cluster owned the backup, its sweep may have taken chunks that this one names.
-    const bool uploads_again = request.upload_again() || !owner->is_this_cluster;
-    BackupChange change{
-        .kind = BackupChange::Kind::kTakeOver,
-        .state = {.generation = generation, .first_generation = uploads_again ? generation : 0}};
-    Callback<Status> answer = [generation, done = std::move(done)](const Status& taken) mutable {
-      taken.ok() ? done(generation) : done(taken.error());
-    };
-    ClaimGeneration(context, backup->id, generation,
-                    [&context, change, answer = std::move(answer)](const Status& claimed) mutable {
-                      claimed.ok() ? context.Submit(change, std::move(answer)) : answer(claimed);
-                    });
+    done(Error{ErrorCode::kFailedPrecondition,
+               "the bucket no longer keeps the moment that this cluster was restored from, and may "
+               "lack its older records; restore again, or accept that with --upload-again"});
   };
-  FindOwner(context, backup->id, std::move(on_owner));
+  LoadPoint(context,
+            {backup->id, restore->source_generation, restore->until_ms, restore->positions_ms},
+            std::move(on_point));
 }
 
 }  // namespace jangada::server::backup

@@ -20,7 +20,8 @@ const char* Describe(PartitionPoint::Lack lack) {
     case PartitionPoint::Lack::kNoTail: return "all records: none was uploaded yet";
     case PartitionPoint::Lack::kUploading: return "its later records: they were not uploaded yet";
     case PartitionPoint::Lack::kLostTail: return "its later records: a tail is missing or damaged";
-    case PartitionPoint::Lack::kNotUploaded: return "all records: remote.log.copy.disable is set";
+    case PartitionPoint::Lack::kNotUploaded:
+      return "all records that were on the disks: remote.log.copy.disable is set";
   }
   return "";
 }

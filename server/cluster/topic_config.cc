@@ -234,7 +234,7 @@ constexpr std::array kKeys = {
           config->uploads = !IsFlag(text, "true");
           return !config->uploads || IsFlag(text, "false");
         },
-        "The topic's records are not uploaded to the bucket; a restore brings it back empty."},
+        "The topic's records are not uploaded to the bucket, so a restore lacks them."},
     IgnoredFlag("remote.log.delete.on.disable"),
     Key{"remote.storage.enable", "false", "true or false",
         [](std::string_view text, TopicConfig* config) { return SetFlag(text, &config->tiers); },

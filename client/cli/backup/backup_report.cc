@@ -39,8 +39,8 @@ std::string AgeText(const Described& backup, int64_t date_ms) {
 std::string AgeSentence(const Described& backup) {
   if (backup.complete_ms() > 0) return AgeText(backup, backup.complete_ms()) + " old";
   if (backup.incomplete_partitions() == 0) return "not dated yet";
-  return "incomplete, with the history of " + Counted(backup.incomplete_partitions(), "partition") +
-         " still to upload";
+  return "of unknown age, for " + Counted(backup.incomplete_partitions(), "partition") +
+         " without a leader that has caught up with the bucket";
 }
 
 /// Chunks alone would be nothing during a quiet cluster's first hour.

@@ -83,12 +83,13 @@ Result<v1::Verification> AwaitVerification(const Context& context, const std::st
 Error DamagedBackup(const BackupCalls& calls) {
   const Result<v1::DescribeBackupResponse> backup = calls.Describe();
   const bool owns = backup.ok() && backup->state() == v1::DescribeBackupResponse::RUNNING;
-  return {
-      ErrorCode::kFailedPrecondition,
-      std::string("the backup is damaged; put those objects back from a copy, or ") +
-          (owns
-               ? "upload again what the nodes still hold: `jangada bucket take-over --upload-again`"
-               : "have the cluster that owns it upload them again")};
+  return {ErrorCode::kFailedPrecondition,
+          std::string("the backup is damaged; put those objects back from a copy, or ") +
+              (owns ? "upload again what the nodes still hold: `jangada bucket take-over "
+                      "--upload-again`. That leaves out "
+                      "partitions with records that only the bucket holds: `jangada topic trim` "
+                      "gives those up"
+                    : "have the cluster that owns it upload them again")};
 }
 
 Status VerifyBucket(const Context& context, bool quick) {

@@ -20,7 +20,7 @@ function runningLine(backup) {
   }
   if (backup.incomplete_partitions === 0) return line("warning", "running", "The backup's age is not known.");
   const partitions = plural(backup.incomplete_partitions, "partition");
-  return line("notice", "running", `The backup is incomplete: the history of ${partitions} is still to upload.`);
+  return line("notice", "running", `The backup's age is unknown, for ${partitions} without a leader that has caught up with the bucket.`);
 }
 
 function stateLine(backup) {

@@ -129,6 +129,7 @@ SaslOutcome Connection::BeginSasl(const std::string& mechanism, bool raw) {
   }
   mechanism_ = mechanism;
   raw_ = raw;
+  began_before_restore_ = shared_.broker.AwaitsRestore();
   state_ = State::kExchanging;
   return {};
 }
@@ -155,9 +156,9 @@ SaslOutcome Connection::OnStep(Result<security::SaslStep> step) {
     state_ = State::kFailed;
     return {.code = Code::kSaslAuthenticationFailed,
             .text = step.error().message,
-            .retriable = shared_.broker.AwaitsRestore() ||
-                         (step.error().code != ErrorCode::kPermissionDenied &&
-                          step.error().code != ErrorCode::kFailedPrecondition)};
+            .retriable =
+                began_before_restore_ || (step.error().code != ErrorCode::kPermissionDenied &&
+                                          step.error().code != ErrorCode::kFailedPrecondition)};
   }
   if (step->principal.empty()) {
     state_ = State::kExchanging;

@@ -118,6 +118,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool served_ = false;              // a request was admitted under the present name
   State state_ = State::kIdle;
   bool raw_ = false;
+  bool began_before_restore_ = false;  // the exchange, so its user may exist by now
   std::string mechanism_;
   std::shared_ptr<security::SaslExchange> exchange_;
   bool has_tls_ = false;

@@ -175,7 +175,7 @@ void Restorer::Replay(std::shared_ptr<const PartitionBackup> backup,
 void Restorer::Finish(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done) {
   Begin(std::move(backup), std::move(done));
   const int64_t reached = std::max(queued_to_, backup_->chunks.index().end_offset);
-  if (reached < backup_->end_offset && !restore().skips_damaged) {
+  if (reached < backup_->end_offset && !backup_->ends_with_hole && !restore().skips_damaged) {
     return End(Error{ErrorCode::kDataCorrupt, "a tail in the bucket is missing or damaged"});
   }
   QueueHoleTo(backup_->end_offset);

@@ -22,6 +22,7 @@ struct PartitionBackup {
   int64_t log_start_offset = 0;
   int64_t end_offset = 0;  // with the records of its tails
   std::string queues = {};
+  bool ends_with_hole = false;  // the records behind its chunks were not to be uploaded
 };
 
 class Restorer {
