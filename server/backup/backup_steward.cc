@@ -147,9 +147,12 @@ void BackupSteward::CheckFirstImage(const BackupState& backup) {
 void BackupSteward::WriteImage() {
   const std::optional<int64_t> now_ms = context_.date.AgreedNowMs(context_.home);
   if (!now_ms) return;
-  if (image_date_ms_ > *now_ms + ClusterClock::kFarMs) {  // most clocks were wrong
+  if (std::max(image_date_ms_, imaged_ms_) > *now_ms + ClusterClock::kFarMs) {
+    // Most clocks were wrong. The sweep waits until every node has written a tail by the new date.
     image_ = {};
-    image_date_ms_ = 0;
+    imaged_version_ = 0;
+    image_date_ms_ = imaged_ms_ = 0;
+    sweep_at_us_ = context_.home.NowUs() + (3 * context_.bucket.config().interval_ms * 1000);
   } else if (context_.metadata.Get()->version == imaged_version_) {
     imaged_ms_ = *now_ms;
     return;
@@ -229,8 +232,9 @@ void BackupSteward::Sweep(PointPtr newest, PointPtr oldest_kept, int64_t erases_
                     [this](const Status& recorded) { EndSweep(recorded); });
   };
   auto on_current = [this, progress, on_walked,
-                     order = BucketWalk::Order{std::move(newest), std::move(oldest_kept)}](
-                        const Status& current) {
+                     order = BucketWalk::Order{.newest = std::move(newest),
+                                               .oldest_kept = std::move(oldest_kept),
+                                               .deletes_future = true}](const Status& current) {
     if (!current.ok() || context_.bucket.backup()->generation != order.newest->query.generation) {
       is_sweeping_ = false;
       return;

@@ -12,6 +12,8 @@ namespace {
 constexpr int kMaxFaults = 1'000;
 constexpr size_t kReadsAtOnce = 2;
 constexpr size_t kDeletesAtOnce = 8;
+/// Longer than the listings take that follow the look at the clock.
+constexpr int64_t kFutureMs = 3 * ClusterClock::kFarMs;
 
 Status CheckChunk(const Bytes& object, const bucket::Extent& chunk, const std::string& key) {
   if (std::ssize(object) != chunk.object_bytes()) return bucket::DamagedObject(key);
@@ -271,40 +273,55 @@ void BucketWalk::ReadTails() {
 }
 
 void BucketWalk::DeleteOld() {
-  if (order_.oldest_kept == nullptr) return done_({});
-  const RestorePoint& oldest = *order_.oldest_kept;
-  const uint32_t generation = oldest.query.generation;
+  struct Range {
+    std::string folder;
+    std::string after = {};
+    std::string before = {};
+  };
+  const uint32_t generation = order_.newest->query.generation;
   const std::string tails = bucket::TailsFolder(backup(), generation);
   const std::string images = bucket::ImagesFolder(backup(), generation);
-  std::vector<std::pair<std::string, std::string>> ranges;
-  // Images go first: a generation without one is not offered for a restore.
-  for (uint32_t earlier = 0; earlier < generation; ++earlier) {
-    ranges.emplace_back(bucket::ImagesFolder(backup(), earlier), "");
-    ranges.emplace_back(bucket::TailsFolder(backup(), earlier), "");
+  std::vector<Range> ranges;
+  if (order_.deletes_future && order_.newest->reaches_floor &&
+      context_.date.IsAgreed(context_.home)) {
+    const int64_t future_ms = context_.NowMs() + kFutureMs;
+    ranges.push_back({images, "", bucket::KeyBefore(images, future_ms)});
+    ranges.push_back({tails, "", bucket::KeyBefore(tails, future_ms)});
   }
-  const int64_t floor_ms = std::min(oldest.floor_ms, order_.newest->floor_ms);
-  ranges.emplace_back(images, bucket::KeyBefore(images, oldest.image_ms - 1));
-  ranges.emplace_back(tails, bucket::KeyBefore(tails, floor_ms - 1));
-  // This cluster began a backup of its own, before it was emptied and restored.
-  const Uuid own = context_.metadata.Get()->cluster_id;
-  if (own != backup()) ranges.emplace_back(bucket::FolderOf(own), "");
+  if (const RestorePoint* oldest = order_.oldest_kept.get()) {
+    // Images go first: a generation without one is not offered for a restore.
+    for (uint32_t earlier = 0; earlier < generation; ++earlier) {
+      ranges.push_back({bucket::ImagesFolder(backup(), earlier)});
+      ranges.push_back({bucket::TailsFolder(backup(), earlier)});
+    }
+    const int64_t floor_ms = std::min(oldest->floor_ms, order_.newest->floor_ms);
+    ranges.push_back({images, bucket::KeyBefore(images, oldest->image_ms - 1)});
+    ranges.push_back({tails, bucket::KeyBefore(tails, floor_ms - 1)});
+    // This cluster began a backup of its own, before it was emptied and restored.
+    const Uuid own = context_.metadata.Get()->cluster_id;
+    if (own != backup()) ranges.push_back({bucket::FolderOf(own)});
+  }
   RunInLanes(
       context_.home, ranges.size(), 1,
       [this, ranges](size_t i, Callback<Status> done) {
-        DeleteAll(ranges[i].first, ranges[i].second, std::move(done));
+        DeleteAll(ranges[i].folder, ranges[i].after, ranges[i].before, std::move(done));
       },
       OrFail([this] { done_({}); }));
 }
 
 void BucketWalk::DeleteAll(const std::string& folder, const std::string& after,
-                           Callback<Status> done) {
-  auto on_listed = [this, folder,
+                           const std::string& before, Callback<Status> done) {
+  auto on_listed = [this, folder, before,
                     done = std::move(done)](Result<storage::ObjectListing> listing) mutable {
     if (!listing.ok()) return done(listing.error());
     page_ = *std::move(listing);
-    for (const storage::ObjectListing::Object& old : page_.objects) to_delete_.push_back(old.key);
-    ReadAndDelete([this, folder, done = std::move(done)]() mutable {
-      page_.has_more ? DeleteAll(folder, page_.objects.back().key, std::move(done)) : done({});
+    for (const storage::ObjectListing::Object& object : page_.objects) {
+      if (before.empty() || object.key < before) to_delete_.push_back(object.key);
+    }
+    page_.has_more = page_.has_more && to_delete_.size() == page_.objects.size();
+    ReadAndDelete([this, folder, before, done = std::move(done)]() mutable {
+      page_.has_more ? DeleteAll(folder, page_.objects.back().key, before, std::move(done))
+                     : done({});
     });
   };
   context_.store().List({.prefix = folder, .after = after}, context_.home, std::move(on_listed));

@@ -26,6 +26,9 @@ class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
     /// owns, and the metadata was confirmed to be current after they were read.
     PointPtr oldest_kept = {};
     bool reads_records = false;
+    /// Tails and images with dates in the future are deleted: most clocks were wrong, and they
+    /// would pass for the newest ones when that date comes.
+    bool deletes_future = false;
   };
 
   /// It keeps `progress` up to date, but for its dates and its error.
@@ -61,7 +64,9 @@ class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
   void CheckUnlisted(std::map<PartitionName, Known>::iterator next);
   void ReadTails();
   void DeleteOld();
-  void DeleteAll(const std::string& folder, const std::string& after, Callback<Status> done);
+  /// Deletes the keys of a folder that sort between the two; an empty one is no bound.
+  void DeleteAll(const std::string& folder, const std::string& after, const std::string& before,
+                 Callback<Status> done);
 
   const Context& context_;
   const Order order_;

@@ -111,6 +111,24 @@ class RestoreTest(BucketCase):
         await_upload(source.json)  # it still owns the backup
         self.assertEqual(rehearsal.requests("puts", "deletes"), 0)
 
+    def test_a_stale_rehearsal_is_not_taken_over_and_tiered_records_outlast_the_end_of_uploads(self):
+        source = self.start(*QUICK_CHUNKS)
+        source.create("frozen", *tiered(100))
+        produce(source, "frozen", sent := values(50))
+        await_tiered(source, "frozen")
+        source.do("topic", "alter", "frozen", "--set", "remote.log.copy.disable=true")
+        produce(source, "frozen", ["only on the disks"])
+        await_upload(source.json)
+
+        rehearsal = self.start()
+        rehearsal.plan()
+        rehearsal.apply("--rehearse")
+        self.assertEqual(consume(rehearsal, "frozen"), sent)
+        self.assertEqual(listed_offset(rehearsal, "frozen", raw_kafka.LATEST), 51)
+
+        source.do("bucket", "erase")
+        self.assertIn("no longer keeps the moment", rehearsal.attempt("bucket", "take-over", "--force").stderr)
+
     def test_of_two_backups_one_must_be_named_and_its_former_owner_changes_nothing(self):
         former = self.start(*QUICK_CHUNKS)
         for topic in ("events", "kept"):
