@@ -191,6 +191,11 @@ void RestoreIfEmpty(const Context& context, const v1::ApplyRestoreRequest& reque
 
 // ---- a take-over ----
 
+bool IsRehearsal(const BackupState& backup) {
+  return backup.restore && backup.is_read_only &&
+         backup.generation == backup.restore->source_generation;
+}
+
 void BeginGeneration(const Context& context, const std::shared_ptr<const BackupState>& backup,
                      const v1::TakeOverBackupRequest& request, Callback<Result<uint32_t>> done) {
   auto on_owner = [=, &context, done = std::move(done)](Result<Owner> owner) mutable {
@@ -203,6 +208,14 @@ void BeginGeneration(const Context& context, const std::shared_ptr<const BackupS
     if (owns && !request.upload_again()) return done(backup->generation);
     if (const Status silent = CheckSilent(context, *owner); !silent.ok() && !request.force()) {
       return done(silent.error());
+    }
+    const int64_t held_ms =
+        IsRehearsal(*backup) ? backup->restore.value_or(RestoreState()).until_ms : 0;
+    if (!owner->is_this_cluster && owner->wrote_ms > held_ms && !request.force()) {
+      return done(
+          Error{ErrorCode::kFailedPrecondition,
+                "the backup may have newer records than this cluster, and a take-over gives "
+                "them up; restore it into a new cluster, or use --force"});
     }
     const uint32_t generation = std::max(owner->generation, backup->generation) + 1;
     // While another cluster owned the backup, its sweep may have taken chunks that this one names.
@@ -260,9 +273,7 @@ void TakeOver(const Context& context, const v1::TakeOverBackupRequest& request,
                           : "the cluster is still being restored; wait for that"});
   }
   const std::optional<RestoreState>& restore = backup->restore;
-  const bool is_rehearsal =
-      restore && backup->is_read_only && backup->generation == restore->source_generation;
-  if (!is_rehearsal || request.upload_again()) {
+  if (!restore || !IsRehearsal(*backup) || request.upload_again()) {
     return BeginGeneration(context, backup, request, std::move(done));
   }
   // While the owner keeps the moment of a rehearsal, it keeps all chunks that the rehearsal names.

@@ -126,6 +126,7 @@ class RestoreTest(BucketCase):
         self.assertEqual(consume(rehearsal, "frozen"), sent)
         self.assertEqual(listed_offset(rehearsal, "frozen", raw_kafka.LATEST), 51)
 
+        self.assertIn("--force", rehearsal.attempt("bucket", "take-over").stderr)
         source.do("bucket", "erase")
         self.assertIn("no longer keeps the moment", rehearsal.attempt("bucket", "take-over", "--force").stderr)
 

@@ -51,12 +51,12 @@ std::string Holdings(const Described& backup) {
 
 std::string StateSentence(const Described& backup) {
   switch (backup.state()) {
-    case Described::OFF: return "off: no node has object_storage.url";
+    case Described::OFF: return "off: the node that was asked has no object_storage.url";
     case Described::NOT_BEGUN:
       return std::ranges::all_of(backup.nodes(),
                                  [](const auto& node) { return node.problem().empty(); })
                  ? "not begun: it begins with the first topic"
-                 : "not begun: a node reports a problem";
+                 : "not begun: `jangada bucket status` says why";
     case Described::RESTORING:
       return "restoring: " + Grouped(backup.restored_partitions()) + " of " +
              Counted(backup.partitions(), "partition") + " serve";

@@ -202,7 +202,7 @@ Command BucketTakeOverRow() {
           "terminal; --yes answers beforehand.",
       .options = {{.names = "--force",
                    .target = &options->force,
-                   .help = "Also if the owner wrote within the last minute"},
+                   .help = "Also if the owner wrote within the last minute, or has newer records"},
                   {.names = "--upload-again",
                    .target = &options->upload_again,
                    .help = "Upload again all that the nodes hold: the bucket is another one, or "

@@ -109,7 +109,9 @@ class Inquiry {
     AskAll(others);
     v1::GetStatusResponse status = Diagnose();
     AddSecondCluster(status);
-    return InquiredStatus{.causes = std::move(status), .backup = backup.get()};
+    InquiredStatus inquired{.causes = std::move(status), .backup = backup.get()};
+    if (inquired.backup) AddRestore(*inquired.backup, inquired.causes);
+    return inquired;
   }
 
  private:
@@ -211,6 +213,24 @@ class Inquiry {
          .impact = "clients with both addresses read and write in either",
          .next = "correct the addresses, or on a node that started empty: jangada node join MEMBER "
                  "--set-aside"});
+    PutFirst(first, status);
+  }
+
+  /// These partitions have leaders, so the nodes' reports show nothing wrong with them.
+  static void AddRestore(const v1::DescribeBackupResponse& backup, v1::GetStatusResponse& status) {
+    const int32_t waiting = backup.partitions() - backup.restored_partitions();
+    if (backup.state() != v1::DescribeBackupResponse::RESTORING || waiting <= 0) return;
+    diagnosis::CauseList first(status.time_ms(), std::nullopt);
+    first.Add({.kind = "restoring",
+               .severity = v1::Cause::CRITICAL,
+               .what = "the cluster is being restored from its bucket",
+               .impact = "partitions serve no client until they are restored",
+               .next = "wait, and see `jangada bucket status` if that takes long"});
+    PutFirst(first, status);
+  }
+
+  /// REQUIRES: `first` has a critical cause.
+  static void PutFirst(diagnosis::CauseList& first, v1::GetStatusResponse& status) {
     auto causes = first.ToResponse().causes();
     causes.MergeFrom(status.causes());
     status.mutable_causes()->Swap(&causes);
