@@ -411,10 +411,8 @@ GroupId SimRun::GroupOf(const server::TopicPartition& where) {
 bool SimRun::SettleGroups() {
   std::string why;
   // A fetch from the bucket brings one block, and those are tiny here.
-  const bool settled = RunUntil((swarm_.bucket.is_on ? 5 : 1) * kConvergeUs, [&] {
-    why = groups_.WhyNotSettled();
-    return why.empty();
-  });
+  const int64_t limit_us = (swarm_.bucket.is_on ? 5 : 1) * kConvergeUs;
+  const bool settled = RunUntil(limit_us, [&] { return (why = groups_.WhyNotSettled()).empty(); });
   if (!settled) {
     groups_.LogMembers();
     Fail("rebalance", "the groups have not come to rest: " + why);
