@@ -158,7 +158,7 @@ class RestoreTest(BucketCase):
         await_rounds(former, 10)
         self.assertEqual(former.requests("puts", "deletes"), 0)
         self.assertEqual(listed_offset(former, "events", raw_kafka.EARLIEST_LOCAL), 50)
-        self.assertEqual(len(consume(former, "events")), 64)  # so the index has pages
+        self.assertEqual(len(consume(former, "events")), 100)
         self.assertEqual(consume(owner, "kept"), sent)
 
     def test_a_restore_from_copied_folders_only_reads_its_backup(self):
