@@ -238,24 +238,30 @@ class RequestsTest(BucketCase):
         self.assertEqual(kafka_bulk.produce(restored.port("kafka"), partitions), dict.fromkeys(partitions, passes))
 
     def test_ten_times_the_history_takes_a_restore_no_more_requests(self):
-        source = self.start(*QUICK_CHUNKS)
-        source.create("events", "max.message.bytes=16000")
-        sent, requests = [], []
-        for count in (300, 2700):
-            produce(source, "events", more := values(count))
-            sent += more
+        # A restore reads the heads of the last 30 s of tails, so both backups must be of the same age.
+        urls = [f"object_storage.url=s3://{self.bucket.name}/{prefix}" for prefix in ("short", "long")]
+        sources = [self.start(*QUICK_CHUNKS, url, "object_storage.interval_ms=500") for url in urls]
+        histories = [values(400), values(4000)]
+        for source in sources:
+            source.create("events", "max.message.bytes=16000")
+        for source, sent in zip(sources, histories, strict=True):
+            produce(source, "events", sent)
+        for source in sources:
             await_chunks(source.json)
-            await_upload(source.json, positions=True)
-            rehearsal = self.start()
+        await_upload(sources[-1].json, positions=True)
+        self.assertGreater(len(self.chunks(sources[-1], "events")), 100)
+        for source in sources:
+            source.kill(1)
+
+        requests = []
+        for url, sent in zip(urls, histories, strict=True):
+            rehearsal = self.start(url)
             rehearsal.plan()
             rehearsal.apply("--rehearse")
             requests.append(rehearsal.requests("gets", "lists"))
             downloaded = rehearsal.requests("downloaded_bytes")
             self.assertEqual(consume(rehearsal, "events"), sent)
-            rehearsal.stop()
-        self.assertGreater(len(self.chunks(source, "events")), 64)  # so the index has pages
-        # The number of recent tails varies from one restore to the next.
-        self.assertLess(requests[1], 1.5 * requests[0] + 20, requests)
+        self.assertLess(requests[1], 1.25 * requests[0] + 20, requests)
         self.assertLess(downloaded, sum(map(len, sent)) / 10)
 
 
