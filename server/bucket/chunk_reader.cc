@@ -60,8 +60,7 @@ void ChunkReader::FindChunk(RemoteLogPtr log, int64_t offset, Predicate wanted, 
   });
 }
 
-/// A page may satisfy the predicate for a chunk before the offset; then the search goes on behind
-/// it.
+/// A page may satisfy the predicate only for a chunk before the offset; then the search goes on.
 void ChunkReader::Descend(std::unique_ptr<Search> search, const std::vector<Extent>& extents) {
   const RemoteLogPtr log = search->log;
   for (const Extent& extent : extents) {

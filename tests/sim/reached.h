@@ -122,7 +122,6 @@ enum class Rare : uint8_t {
   kQueuePartitionAdded,
   // the bucket
   kChunkAdded,
-  kChunkRefused,
   kPageWritten,
   kFrontReplaced,
   kIndexRewritten,
@@ -262,7 +261,6 @@ inline constexpr std::array<const char*, static_cast<size_t>(Rare::kCount)> kRar
     "redrives that reopened jobs",
     "partitions added to a queue's topic",
     "chunks that joined an index",
-    "chunks that an index refused",
     "pages of an index",
     "first chunks written again",
     "compacted logs uploaded again",

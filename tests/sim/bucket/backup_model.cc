@@ -199,7 +199,7 @@ void BackupModel::OnChunk(const server::TopicInfo& topic, PartitionModel& partit
           now.growing().extents.end() &&
       std::ranges::find(now.index().extents, chunk.id, &bucket::Extent::id) ==
           now.index().extents.end()) {
-    return context_.reached.Count(Rare::kChunkRefused);
+    return;
   }
   const bool replaces = command.kind == bucket::BucketCommand::Kind::kReplaceFront;
   context_.reached.Count(replaces ? Rare::kFrontReplaced : Rare::kChunkAdded);
