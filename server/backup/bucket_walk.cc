@@ -296,7 +296,13 @@ void BucketWalk::DeleteOld() {
     }
     const int64_t floor_ms = std::min(oldest->floor_ms, order_.newest->floor_ms);
     ranges.push_back({images, bucket::KeyBefore(images, oldest->image_ms - 1)});
-    ranges.push_back({tails, bucket::KeyBefore(tails, floor_ms - 1)});
+    // Such a partition first becomes complete up to an old date, and takes the positions back to
+    // it.
+    const bool awaits_upload = oldest != order_.newest.get() &&
+                               std::ranges::any_of(oldest->partitions, [](const auto& one) {
+                                 return one.second.lack == PartitionPoint::Lack::kUploading;
+                               });
+    if (!awaits_upload) ranges.push_back({tails, bucket::KeyBefore(tails, floor_ms - 1)});
     // This cluster began a backup of its own, before it was emptied and restored.
     const Uuid own = context_.metadata.Get()->cluster_id;
     if (own != backup()) ranges.push_back({bucket::FolderOf(own)});

@@ -242,6 +242,10 @@ void PointBuilder::Finish() {
   point_.complete_ms = complete_ms == kNever ? 0 : complete_ms;
   point_.positions_ms = positions_ms_;
   point_.floor_ms = std::min(point_.floor_ms, point_.newest_ms);
+  // The positions lie before the first tail, so those of a later moment may need any.
+  if (wants_all_ && point_.floor_ms > positions_ms_) {
+    point_.floor_ms = std::min(point_.floor_ms, oldest_ms_);
+  }
   point_.reaches_floor = point_.newest_ms > 0 && oldest_ms_ <= point_.floor_ms;
   if (wants_all_) FindMissingTails();
   std::ranges::reverse(point_.tails);

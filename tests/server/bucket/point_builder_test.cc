@@ -73,6 +73,12 @@ TEST_F(PointOfTails, ALaterTermFromLongBeforeDoesNotCount) {
   EXPECT_EQ(Build({{900'000, 1, {0, 10}, /*needs_from_ms=*/1}, {100'000, 2, {0, 30}}}).term, 1U);
 }
 
+TEST_F(PointOfTails, PositionsFromBeforeTheFirstTailKeepAllTails) {
+  point_.query.positions_ms = 50'000;
+  Build({{100'000, 1, {10, 20}}, {60'000, 1, {0, 10}}});
+  EXPECT_EQ(point_.floor_ms, 60'000);
+}
+
 TEST_F(PointOfTails, APartitionThatIsUploadedAgainLacksNoTail) {
   const PartitionPoint& partition = Build(
       {{.date_ms = 100'000, .term = 1, .piece = {}, .is_complete = false}, {99'000, 1, {20, 30}}});
