@@ -82,8 +82,8 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
   void BeginPass() {
     pass_ = point_;
-    builder_.emplace(&pass_);
-    prefetcher_.emplace(context_.store(), context_.home);
+    builder_ = std::make_unique<PointBuilder>(&pass_);
+    prefetcher_ = std::make_unique<Prefetcher>(context_.store(), context_.home);
     tails_.clear();
     ListTails(bucket::KeyBefore(TailsFolder(), query().until_ms));
   }
@@ -148,8 +148,8 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
   // Of the pass under way.
   RestorePoint pass_;
-  std::optional<PointBuilder> builder_;
-  std::optional<Prefetcher> prefetcher_;
+  std::unique_ptr<PointBuilder> builder_;
+  std::unique_ptr<Prefetcher> prefetcher_;
   std::deque<RestorePoint::Tail> tails_;
   std::string next_page_;
 };

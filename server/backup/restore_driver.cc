@@ -30,15 +30,16 @@ const PartitionPoint& RestoreDriver::PointOf(GroupId group) const {
 void RestoreDriver::Work() {
   if (is_looking_) return;
   const std::shared_ptr<const BackupState> backup = context_.bucket.backup();
-  const bool is_restoring = backup != nullptr && backup->restore && !backup->restore->is_done;
-  if (point_ != nullptr && (!is_restoring || backup->restore->end_group != restore_.end_group)) {
+  const bool is_restoring = backup != nullptr && backup->IsRestoring();
+  const RestoreState restore = is_restoring ? backup->restore.value_or(restore_) : restore_;
+  if (point_ != nullptr && (!is_restoring || restore.end_group != restore_.end_group)) {
     if (prefetcher_ || !busy_.empty() || !in_pass_.empty()) return;
     point_.reset();
     restored_coordinators_.clear();
     problem_.clear();
   }
   if (!is_restoring || context_.home.NowUs() < pause_until_us_) return;
-  restore_ = *backup->restore;
+  restore_ = restore;
   is_looking_ = true;
   if (point_ == nullptr) return Load(*backup);
   context_.replicas.AskAllShards<std::vector<Waiting>>(

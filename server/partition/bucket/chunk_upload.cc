@@ -1,6 +1,7 @@
 #include "server/partition/bucket/chunk_upload.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "server/bucket/block.h"
@@ -49,10 +50,10 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
   }
 
  private:
-  template <class T>
-  Callback<T> Step(void (ChunkUpload::*step)(T)) {
+  template <class Argument, class T = std::decay_t<Argument>>
+  Callback<T> Step(void (ChunkUpload::*step)(Argument)) {
     return [self = shared_from_this(), step](T value) {
-      if (!self->leadership_.expired()) ((*self).*step)(std::move(value));
+      if (!self->leadership_.expired()) ((*self).*step)(std::forward<Argument>(value));
     };
   }
 
@@ -77,7 +78,7 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
     next_ = order_.replaces ? state_.log_start_offset() : state_.chunks().growing().end_offset;
     end_ = order_.replaces ? order_.replaces->end_offset : state_.last_stable_offset();
     if (next_ >= end_) return End({});
-    builder_.emplace(id, next_, bucket_.tuning().block_bytes);
+    builder_ = std::make_unique<bucket::ChunkBuilder>(id, next_, bucket_.tuning().block_bytes);
     Read();
   }
 
@@ -103,7 +104,7 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
     const Dating dating{core_.context().DateMs(), core_.config().timestamp_after_max_ms,
                         core_.options().headers_true_from_ms()};
     auto add = [self = shared_from_this(), records = *std::move(read), dating] {
-      AddRecords(records, dating, &*self->builder_);
+      AddRecords(records, dating, self->builder_.get());
       return self->builder_->extent().bytes;
     };
     // Posted also without workers: reads from the cache answer at once, and would fill the stack.
@@ -134,18 +135,18 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
                         Step(&ChunkUpload::OnPut));
   }
 
-  void OnPut(Status put) {
+  void OnPut(const Status& put) {
     room_.reset();
     if (!put.ok()) {
       bucket::NoteTrouble(put.error());
-      return End(std::move(put));
+      return End(put);
     }
     core_.replica().Append(raft::EntryType::kCommand, EncodeCommand(command_), 0,
                            Step(&ChunkUpload::OnApplied));
   }
 
-  void OnApplied(Result<Proposed> applied) {
-    End(applied.ok() ? Status() : Status(std::move(applied).error()));
+  void OnApplied(const Result<Proposed>& applied) {
+    End(applied.ok() ? Status() : Status(applied.error()));
   }
 
   void End(const Status& status) {
@@ -166,7 +167,7 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
   std::string key_;
   int64_t next_ = 0;
   int64_t end_ = 0;
-  std::optional<bucket::ChunkBuilder> builder_;  // a worker's while it adds records
+  std::unique_ptr<bucket::ChunkBuilder> builder_;  // a worker's while it adds records
   bucket::BucketCommand command_;
   ChunkOutcome outcome_;
 };

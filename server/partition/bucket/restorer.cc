@@ -27,8 +27,9 @@ Restorer::~Restorer() {
 }
 
 const RestoreState& Restorer::restore() const {
-  CHECK(state_ != nullptr && state_->restore.has_value());
-  return *state_->restore;
+  const std::optional<RestoreState>& restore = state_->restore;
+  CHECK(restore.has_value());
+  return *restore;
 }
 
 void Restorer::Begin(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done) {

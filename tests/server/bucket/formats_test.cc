@@ -51,7 +51,7 @@ BuiltChunk SecondChunk(ChunkIndex* index) {
 }
 
 TEST(BucketKeys, KeepTheirSpelling) {
-  const Uuid id = *Uuid::Parse(kBackupName);
+  const Uuid id = Uuid::Parse(kBackupName).value_or(Uuid());
   const std::string top = std::string(kBackupName) + "/";
   EXPECT_EQ(OwnerKey(id, 12), top + "owners/000012");
   const DatedKey dated{kSomeDateMs, NodeId(3), 77};
@@ -62,7 +62,7 @@ TEST(BucketKeys, KeepTheirSpelling) {
 }
 
 TEST(BucketKeys, AreReadBackAndOthersAreNot) {
-  const Uuid id = *Uuid::Parse(kBackupName);
+  const Uuid id = Uuid::Parse(kBackupName).value_or(Uuid());
   const std::string folder = PartitionFolder(id, id, 4);
   const ChunkId chunk{1, 7, 9, kSomeDateMs};
   const ParsedChunkKey parsed = ParseChunkKey(ChunkKey(folder, chunk)).value_or(ParsedChunkKey());

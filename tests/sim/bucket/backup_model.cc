@@ -172,8 +172,9 @@ void BackupModel::OnPartitionEntry(const server::TopicInfo& topic, GroupId group
   if (now.log_start > former.log_start && before.local_start() > former.log_start) {
     JudgeRetention(topic, partition);
   }
-  const server::PartitionCommand decoded = *server::DecodeCommand(entry.payload.view());
-  const auto* command = std::get_if<bucket::BucketCommand>(&decoded);
+  const auto decoded = server::DecodeCommand(entry.payload.view());
+  CHECK(decoded.has_value());
+  const auto* command = std::get_if<bucket::BucketCommand>(&*decoded);
   if (command == nullptr) return;
   log::Debug("group {} entry {}: bucket command {}, serial {}, chunks to {}, local start {}",
              group.value(), entry.index, static_cast<int>(command->kind), state.chunks().serial(),
@@ -193,6 +194,7 @@ void BackupModel::OnPartitionEntry(const server::TopicInfo& topic, GroupId group
 
 void BackupModel::OnChunk(const server::TopicInfo& topic, PartitionModel& partition,
                           const bucket::BucketCommand& command, const bucket::BucketState& before) {
+  CHECK(command.chunk.has_value());
   const bucket::Extent& chunk = *command.chunk;
   const bucket::BucketState& now = partition.chunks;
   if (std::ranges::find(now.growing().extents, chunk.id, &bucket::Extent::id) ==

@@ -24,6 +24,12 @@ std::string Moment(int64_t date_ms) {
   return std::to_string(date_ms - NodeClock::kEpochMs) + " ms";
 }
 
+bucket::DatedKey NameOf(const std::string& key) {
+  const std::optional<bucket::DatedKey> name = bucket::DatedKey::Parse(key);
+  CHECK(name.has_value());
+  return *name;
+}
+
 }  // namespace
 
 PointWatch::PointWatch(ClientContext& context, BackupModel& model)
@@ -38,7 +44,7 @@ PointWatch::PointWatch(ClientContext& context, BackupModel& model)
 void PointWatch::OnPut(const std::string& key, const Bytes& contents, const Bytes* former) {
   if (former != nullptr && *former != contents) context_.judge.Fail("object-overwritten", key);
   if (key.find("/tails/") == std::string::npos || tails_.contains(key)) return;
-  const bucket::DatedKey name = *bucket::DatedKey::Parse(key);
+  const bucket::DatedKey name = NameOf(key);
   Tail& tail = tails_[key];
   tail.directory =
       backup::DecodeDirectory(contents.view().substr(0, static_cast<size_t>(name.head_bytes)), key)
@@ -77,7 +83,7 @@ std::optional<PointWatch::Point> PointWatch::Load(const Objects& objects, int64_
     point.image =
         server::record::DecodeMetadata(bucket::Unseal(image->second.view(), image->first).value())
             .value();
-    point.image_ms = bucket::DatedKey::Parse(image->first)->date_ms;
+    point.image_ms = NameOf(image->first).date_ms;
     if (!positions_ms) {
       Point first = point;
       AddTails(objects, &first);
@@ -96,7 +102,7 @@ void PointWatch::AddTails(const Objects& objects, Point* point) const {
   backup::PointBuilder builder(point);
   for (auto at = objects.upper_bound(bucket::KeyBefore(folder, point->query.until_ms));
        at != objects.end() && at->first.starts_with(folder); ++at) {
-    const bucket::DatedKey name = *bucket::DatedKey::Parse(at->first);
+    const bucket::DatedKey name = NameOf(at->first);
     if (!builder.Needs(name.date_ms)) break;
     builder.Add({name, std::ssize(at->second)}, tails_.at(at->first).directory);
   }

@@ -72,9 +72,9 @@ Status RestoreScene::FoundCluster() {
   swarm_.config.trash = {};
   log::Warn("==== a new cluster of {} nodes", swarm_.nodes);
   world_.RenewStreams();
-  cluster_.emplace(world_, swarm_, original_.context.judge, original_.context.reached, &bucket_,
-                   kFirstNewClient);
-  director_.emplace(*cluster_, Random(random_.Next()));
+  cluster_ = std::make_unique<Cluster>(world_, swarm_, original_.context.judge,
+                                       original_.context.reached, &bucket_, kFirstNewClient);
+  director_ = std::make_unique<Director>(*cluster_, Random(random_.Next()));
   for (const NodeId id : cluster_->ids()) cluster_->node(id).Start();
   FinalizeUpgrade(*cluster_, Random(random_.Next()));
   return director_->Await([this] {

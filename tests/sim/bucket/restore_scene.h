@@ -62,8 +62,8 @@ class RestoreScene {
   bool has_new_owner_ = false;
 
   Swarm swarm_;  // of the new cluster
-  std::optional<Cluster> cluster_;
-  std::optional<Director> director_;
+  std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<Director> director_;
 };
 
 }  // namespace jangada::sim

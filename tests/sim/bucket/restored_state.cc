@@ -75,7 +75,8 @@ class RestoredPartition {
   const server::TopicInfo& topic_;  // of the image
   const server::TopicPartition where_;
   const GroupId former_;
-  const server::RestoreState restore_ = *restored_.cluster.Metadata()->backup->restore;
+  const server::RestoreState restore_ =
+      restored_.cluster.Metadata()->backup->restore.value_or(server::RestoreState());
   const GroupId group_{former_.value() + restore_.group_shift};
   const server::PartitionBackup& backup_ = *restored_.point.partitions.at(former_).backup;
   const CompactedLog& log_ = restored_.original.Of(former_).log;
