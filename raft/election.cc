@@ -13,6 +13,8 @@ constexpr Ticks kCampaignSoonTicks = 3;
 /// After an election that nobody won, as a share of the election timeout: its pre-vote had a
 /// majority, so the next try most likely decides it, unless all try again at the same moment.
 constexpr Ticks kRetryShare = 5;
+/// The wait for votes doubles so often at most.
+constexpr int kMostDoublings = 3;
 
 }  // namespace
 
@@ -55,6 +57,12 @@ Ticks Raft::RandomElectionTimeout() {
 
 void Raft::ResetElectionTimer() { election_deadline_ = now_ + election_timeout_; }
 
+/// Each vote takes a sync. Where those are slower than the election timeout, elections would time
+/// out for ever, so each one that does gives the next twice the time.
+void Raft::AwaitOutcome() {
+  election_deadline_ = now_ + (election_timeout_ << timed_out_elections_);
+}
+
 void Raft::CampaignWithin(Ticks ticks) {
   election_deadline_ = std::min(election_deadline_, now_ + random_.Between(0, ticks));
 }
@@ -67,9 +75,12 @@ void Raft::TickElection() {
   if (!IsElectionDue()) return;
   if (IsDiskStalled(options_.election_ticks)) {
     ResetElectionTimer();  // its vote could not become durable, and as a leader it would step down
-  } else {
-    BecomePreCandidate();
+    return;
   }
+  if (role() == Role::kCandidate) {
+    timed_out_elections_ = std::min(timed_out_elections_ + 1, kMostDoublings);
+  }
+  BecomePreCandidate();
 }
 
 void Raft::Campaign() {
@@ -127,7 +138,7 @@ void Raft::BecomeCandidate(bool transfer) {
   if (suspect_.has_value()) state.votes.try_emplace(*suspect_, false);
   role_ = std::move(state);
   election_timeout_ = RandomElectionTimeout();
-  ResetElectionTimer();
+  AwaitOutcome();
   RequestVotes(/*pre_vote=*/false, transfer);
 }
 
@@ -169,6 +180,7 @@ void Raft::AfterVote() {
 void Raft::CountOwnVote() {
   auto* candidate = std::get_if<CandidateState>(&role_);
   if (candidate == nullptr || durable_hard_state_ != hard_state_) return;
+  if (!candidate->votes.contains(options_.self)) AwaitOutcome();  // its requests leave only now
   candidate->votes[options_.self] = true;
   AfterVote();
 }
@@ -209,7 +221,7 @@ void Raft::HandleVoteRequest(const Message& message, const VoteRequest& request)
     return;
   }
   SetHardState({hard_state_.term, message.from});
-  ResetElectionTimer();
+  AwaitOutcome();
   SendDurably(message.from, VoteReply{.granted = true, .candidate_last = request.last});
 }
 

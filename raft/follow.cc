@@ -36,6 +36,7 @@ FollowerState& Raft::Follow(const Message& from_leader) {
   }
   if (!follower->leader.has_value()) follower->leader = from_leader.from;
   suspect_.reset();
+  timed_out_elections_ = 0;
   CHECK_EQ(*follower->leader, from_leader.from);
   follower->heard_at = now_;
   ResetElectionTimer();

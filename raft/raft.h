@@ -278,6 +278,7 @@ class Raft {
   Term NextTerm() const { return hard_state_.term + 1; }
   void CampaignWithin(Ticks ticks);
   void ResetElectionTimer();
+  void AwaitOutcome();
   void TickElection();
   void BecomeFollower(Term term, std::optional<NodeId> leader);
   void BecomePreCandidate();
@@ -367,6 +368,7 @@ class Raft {
   RoleState role_;
   Ticks election_timeout_ = 0;  // drawn anew for every role and attempt
   Ticks election_deadline_ = 0;
+  int timed_out_elections_ = 0;  // of its own, since it last knew a leader
   Ticks disk_heard_at_ = 0;
   std::optional<NodeId> suspect_;  // was the leader of this term, and reported unreachable
   Loss loss_;                      // of this replica, while it is being repaired

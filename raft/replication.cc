@@ -55,6 +55,7 @@ void Raft::BecomeLeader() {
   CHECK(role() == Role::kCandidate);
   ++elections_.won;
   suspect_.reset();
+  timed_out_elections_ = 0;
   LeaderState state;
   state.first_of_term = log_.last().index + 1;
   state.next_heartbeat =
