@@ -38,7 +38,8 @@ class SyncBudget {
   void OnSync(size_t bytes, int64_t took_us) {
     if (took_us <= 0) return;
     if (bytes >= batch_bytes_ / 2) {
-      const size_t in_time = bytes * kBatchUs / static_cast<size_t>(took_us);
+      const int64_t allowed_us = std::max(kBatchUs, kSlowdown * small_sync_us_);
+      const size_t in_time = bytes * static_cast<size_t>(allowed_us) / static_cast<size_t>(took_us);
       const size_t step = batch_bytes_ / kStepDivisor;
       batch_bytes_ = std::clamp(in_time > batch_bytes_ ? batch_bytes_ + step : batch_bytes_ - step,
                                 kMinBatchBytes, kMaxBatchBytes);
@@ -54,13 +55,16 @@ class SyncBudget {
 
  private:
   static constexpr int64_t kSlowdown = 4;
-  static constexpr int64_t kQuickUs = 500;    // on any disk
-  static constexpr size_t kBatchUs = 10'000;  // how long a full sync may take
+  static constexpr int64_t kQuickUs = 500;     // on any disk
+  static constexpr int64_t kBatchUs = 10'000;  // a full sync may take so long on any disk
   static constexpr int kStepDivisor = 8;
+  static constexpr int64_t kFarFactor = 16;
 
-  /// Steps of a fixed ratio find the median, which a stall of the disk hardly moves.
+  /// Steps of a fixed ratio find the median, which a stall of the disk hardly moves. A disk that
+  /// has turned slow is followed in larger steps.
   static void FollowMedian(int64_t took_us, int64_t* median_us) {
-    const int64_t step = *median_us / kStepDivisor + 1;
+    const bool is_far = took_us > kFarFactor * *median_us;
+    const int64_t step = (is_far ? *median_us : *median_us / kStepDivisor) + 1;
     *median_us += *median_us == 0 ? took_us : took_us > *median_us ? step : -step;
   }
 

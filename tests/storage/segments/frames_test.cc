@@ -210,5 +210,16 @@ TEST(SyncBudget, AFullSyncFollowsTheSpeedOfTheDisk) {
   EXPECT_EQ(settle(100), SyncBudget::kMinBatchBytes);
 }
 
+TEST(SyncBudget, SoonCarriesAllThatItMayOnceEverySyncIsSlow) {
+  SyncBudget budget(256 << 10);
+  budget.OnSync(1000, 200);
+  for (int round = 0; round < 35; ++round) {
+    budget.OnSync(1000, 150'000);
+    budget.OnSync(budget.batch_bytes(), 160'000);
+  }
+  EXPECT_EQ(budget.batch_bytes(), SyncBudget::kMaxBatchBytes);
+  EXPECT_FALSE(budget.SmallSyncsPay());
+}
+
 }  // namespace
 }  // namespace jangada::storage
