@@ -48,6 +48,13 @@ class PartitionQueueTest(unittest.TestCase):
         self.queue.on_ack(self.batches[1], 2, now=0)
         self.assertEqual(self.sequences(), [4, 6, 8, 10, 12])
 
+    def test_an_open_batch_waits_for_those_in_flight_only_while_it_has_room(self) -> None:
+        self.queue.open = self.batches[6]
+        self.queue.on_ack(self.batches[1], 2, now=0)
+        self.assertEqual(self.sequences(), [])
+        self.batches[6].size = 1000
+        self.assertEqual(self.sequences(), [12])
+
     def test_what_may_be_written_is_never_renumbered(self) -> None:
         self.queue.on_failure(self.batches[1], LOST, now=0)
         self.queue.on_failure(self.batches[2], LOST, now=0)

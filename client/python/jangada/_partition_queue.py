@@ -85,7 +85,7 @@ class PartitionQueue:
         window = MAX_IN_FLIGHT if self._is_flowing and may_pipeline else 1
         if self._in_flight >= window or self._must_renumber or (batch := self._first_waiting()) is None:
             return math.inf
-        if batch is not self.open:
+        if batch is not self.open or batch.size >= self.batch_bytes:
             return self._retry_at
         # Each batch costs both sides far more than a record, so one that has room fills while another is in flight.
         return math.inf if self._in_flight else max(self._retry_at, batch.opened_at + linger)

@@ -88,6 +88,8 @@ class Sender:
                 batch.records.append(whole)
             batch.size += size
             held.size += size
+            if batch.size >= (queue := held.queues[topic, partition]).batch_bytes:
+                self._wake(queue)
             return batch.receipt, index
 
     def join(self, topic: str, partition: int, key: bytes | None, value: bytes,
