@@ -9,6 +9,7 @@ import argparse
 import collections
 import contextlib
 import json
+import math
 import pathlib
 import re
 import shutil
@@ -30,6 +31,7 @@ from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, free_offset
 
 SPARE_GB = 3  # a load notices late that its space is used up
+MOST_OFFSET = 50_000  # beyond it some port would exceed 65,535
 
 
 class Comparison:
@@ -143,7 +145,10 @@ class Comparison:
             for name, programs in ((OURS, BIN), (RELEASED, self.options.released), (KAFKA, jars)):
                 if programs:
                     self.step(f"{name}: start", start, name, programs.resolve())
-            for title in filter(re.compile(self.options.loads).search, steps):
+            chosen = [title for title in steps if not self.options.loads or self.options.loads.search(title)]
+            if steps and not chosen:
+                self.problems.append(f"FAILED: --loads matches none of: {'; '.join(steps)}")
+            for title in chosen:
                 self.in_turns(title, {name: load() for name, load in steps[title].items()})
 
     def queues(self, jars: pathlib.Path | None) -> None:
@@ -233,6 +238,13 @@ class Comparison:
         return 1 if self.problems else 0
 
 
+def pattern(text: str) -> re.Pattern[str]:
+    try:
+        return re.compile(text)
+    except re.error as error:
+        raise argparse.ArgumentTypeError(f"it is no regular expression: {error}") from None
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.sh --against kafka", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -249,15 +261,17 @@ def parse_options() -> argparse.Namespace:
              "default retention")
     add("--tls", action="store_true", help="everyday loads with logins and TLS, between nodes too")
     add("--slow", action="store_true", help="everyday loads with 1 ms between nodes, there and back, and 2 ms a sync")
-    add("--loads", default="", metavar="PATTERN", help="only the everyday loads whose titles match: 'Java|keyed'")
+    add("--loads", type=pattern, metavar="PATTERN", help="only the everyday loads whose titles match: 'Java|keyed'")
     add("--extras", action="store_true", help="also failover, start and idle processor")
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
     add("--space-gb", type=float, default=10, help="on each disk; a round ends early beyond it (%(default)s)")
     add("--offset", type=int, help="of the first cluster's ports, as for cluster.sh (any that are free)")
     options = parser.parse_args()
-    if options.rounds < 1 or options.seconds <= 0 or options.space_gb <= 0:
+    if not all(0 < number < math.inf for number in (options.rounds, options.seconds, options.space_gb)):
         parser.error("--rounds, --seconds and --space-gb must be above 0")
+    if options.offset is not None and not 0 <= options.offset <= MOST_OFFSET:
+        parser.error(f"--offset must be from 0 to {MOST_OFFSET}")
     if (options.only and options.extras) or (options.only in ("transactions", "queues") and options.released):
         parser.error("--only does not go with --extras, and --only transactions or queues not with --released")
     if (options.tls or options.slow or options.loads) and options.only != "everyday":
@@ -265,7 +279,8 @@ def parse_options() -> argparse.Namespace:
     if options.released and not (options.released / "jangada-server").is_file():
         parser.error(f"{options.released} has no jangada-server; give --released the folder of the programs")
     options.dir = options.dir.resolve()
-    options.dir.mkdir(parents=True, exist_ok=True)
+    with contextlib.suppress(OSError):  # the next check names the folder
+        options.dir.mkdir(parents=True, exist_ok=True)
     for folder in (options.dir, options.memory_dir):
         if not folder.is_dir() or shutil.disk_usage(folder).free < (options.space_gb + SPARE_GB) * GIGA:
             parser.error(f"{folder} is no folder with {options.space_gb + SPARE_GB:g} GB free; choose another with "

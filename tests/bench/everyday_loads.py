@@ -61,8 +61,10 @@ class EverydayLoads(Loads):
         self.create(name, partitions, *self.topic_options)
         try:
             yield name
-        finally:
+        except Exception:  # not after Ctrl-C, which has ended the nodes too
             self.system.drop(name)
+            raise
+        self.system.drop(name)
 
     def rounds(self) -> range:
         """Those below 0 do not count: a new kind of load sets Kafka's compiler to work again."""
