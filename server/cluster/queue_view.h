@@ -26,7 +26,13 @@ struct OffsetRange {
 };
 
 /// Why a queue cannot go on. The numbers are those of queue.proto.
-enum class QueueHindrance : uint8_t { kNone = 0, kFull = 1, kDeadLetters = 2, kDamaged = 3 };
+enum class QueueHindrance : uint8_t {
+  kNone = 0,
+  kFull = 1,
+  kDeadLetters = 2,
+  kDamaged = 3,
+  kBucket = 4
+};
 
 /// One partition of a queue, or the sum of several of one topic.
 struct QueueBacklog {

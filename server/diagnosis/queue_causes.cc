@@ -51,6 +51,12 @@ void FindQueueCauses(const Assessment& all, CauseList& causes) {
                   .what = "met records that no replica can read",
                   .next = "see where with jangada queue describe, then: jangada recover"},
                  causes);
+  FindQueuesThat(all, IsHinderedBy(v1::QueueBacklog::BUCKET),
+                 {.kind = "queue_stuck",
+                  .what = "records that cannot be read from the bucket",
+                  .impact = "they wait, and none is skipped",
+                  .next = "jangada queue describe says why"},
+                 causes);
   FindQueuesThat(all, IsHinderedBy(v1::QueueBacklog::DEAD_LETTERS),
                  {.kind = "queue_letters_waiting",
                   .what = "dead letters that cannot be written",

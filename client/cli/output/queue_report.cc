@@ -30,6 +30,7 @@ std::string HindranceName(const v1::QueueBacklog& backlog) {
     case v1::QueueBacklog::FULL: return "full";
     case v1::QueueBacklog::DEAD_LETTERS: return "dead-letters";
     case v1::QueueBacklog::DAMAGED: return "damaged";
+    case v1::QueueBacklog::BUCKET: return "bucket";
     default: return "unknown";
   }
 }

@@ -5,7 +5,8 @@ import { badge, link, titleBar } from "./dom.js";
 import { UNKNOWN, count, duration, plural, sum } from "./format.js";
 import { Table } from "./table.js";
 
-const HINDRANCES = { FULL: "full", DEAD_LETTERS: "cannot write dead letters", DAMAGED: "damaged record" };
+const HINDRANCES = { FULL: "full", DEAD_LETTERS: "cannot write dead letters", DAMAGED: "damaged record",
+  BUCKET: "cannot read the bucket" };
 
 /** The figures of several QueueBacklogs together. `silent`: so many partitions have not answered. */
 export function totalOf(backlogs, silent = 0) {

@@ -8,6 +8,7 @@ namespace {
 
 constexpr size_t kFreshReadBytes = 256 << 10;
 constexpr size_t kRetryReadBytes = 32 << 10;
+constexpr int64_t kBucketWaitUs = 300'000;
 constexpr int kMostReadsOfCall = 64;
 constexpr int kStepsOfTurn = 2'000;
 constexpr int32_t kMostRecordsUnpackedOnShard = 20'000;
@@ -28,6 +29,7 @@ void Acquirer::Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>>
 void Acquirer::DropBatches() {
   fresh_.Clear();
   retried_.Clear();
+  excerpts_.Clear();
 }
 
 // ---- what goes next ----
@@ -49,14 +51,17 @@ std::optional<Acquirer::Candidate> Acquirer::Choose() const {
   const DeliveryTable& table = core_.table;
   const OffsetRange visible{0, core_.end_offset()};
   const bool is_crowded = table.runs() >= kMaxRuns;
-  if (const auto* ready = is_crowded ? table.Last(Phase::kReady) : table.First(Phase::kReady)) {
+  const int64_t from = detour_.first_offset();
+  const auto* ready = is_crowded ? table.Last(Phase::kReady) : nullptr;
+  if (ready == nullptr || ready->offsets.first < from) ready = table.FirstReadyFrom(from);
+  if (ready != nullptr) {
     const size_t waiting_runs = table.runs(Phase::kDelayed) + table.runs(Phase::kCondemned);
     const bool would_crowd = waiting_runs >= kMaxRuns + kMaxRuns / 4 && ready->offsets.size() > 1;
     const OffsetRange offsets = ready->offsets.Within(visible);
     if (would_crowd || offsets.empty()) return std::nullopt;
     return Candidate{offsets, ready->value.deliveries};
   }
-  if (table.next() >= visible.end || IsFull()) return std::nullopt;
+  if (table.next() < from || table.next() >= visible.end || IsFull()) return std::nullopt;
   return Candidate{.offsets = {table.next(), visible.end}, .is_new = true};
 }
 
@@ -78,10 +83,7 @@ void Acquirer::Pump() {
     }
   }
   is_pumping_ = false;
-  const QueueMemory& memory = core_.memory();
-  if (is_idle() && memory.kept_bytes > memory.max_runs * QueueMemory::kKeptBytesOfRun) {
-    DropBatches();
-  }
+  if (is_idle() && core_.memory().kept_bytes > core_.memory().max_kept_bytes()) DropBatches();
   core_.on_change();
 }
 
@@ -116,6 +118,7 @@ bool Acquirer::Step(Call& call) {
   if (!candidate || (taken > 0 && IsSuspect(*candidate))) return false;
   std::optional<BatchWindow::Stretch> stretch = fresh_.Find(candidate->offsets.first);
   if (!stretch) stretch = retried_.Find(candidate->offsets.first);
+  if (!stretch) stretch = excerpts_.Find(candidate->offsets.first);
   if (!stretch) {
     if (++call.reads > kMostReadsOfCall) return false;
     Read(*candidate);
@@ -129,6 +132,7 @@ bool Acquirer::Step(Call& call) {
 
 /// REQUIRES: the candidate lies within the batch.
 bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candidate, Call& call) {
+  if (!call.parcel.MayAdd(*batch)) return false;
   const OffsetRange all = candidate.offsets;
   int64_t wanted = call.request.max_records - call.parcel.records();
   if (!call.request.is_exact && all.size() - wanted <= call.request.max_records)
@@ -169,6 +173,10 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
 
 void Acquirer::Read(const Candidate& candidate) {
   waits_ = true;
+  if (!candidate.is_new) {
+    for (const auto& batch : retried_.batches()) excerpts_.Cut(*batch, core_.table, core_.Now());
+    retried_.Clear();
+  }
   const int64_t offset = candidate.offsets.first;
   const bool read_committed = core_.config.read_committed;
   const auto on_read = [this, offset, read_committed,
@@ -182,13 +190,19 @@ void Acquirer::Read(const Candidate& candidate) {
       if (window.Find(offset)) return Resume();
       read = Error{ErrorCode::kUnavailable, "the partition's log is being rewritten; try again"};
     }
+    if (core_.partition.state().IsRemote(offset)) {
+      detour_.Begin(offset);
+      return Resume();
+    }
     if (read.error().code == ErrorCode::kDataCorrupt) damage_ = read.error().message;
     calls_.front().failure = read.error();
     Resume();
   };
   core_.read({.offset = offset,
               .max_bytes = candidate.is_new ? kFreshReadBytes : kRetryReadBytes,
-              .read_committed = read_committed},
+              .max_wait_us = core_.partition.state().IsRemote(offset) ? kBucketWaitUs : 0,
+              .read_committed = read_committed,
+              .awaits_bucket = false},
              core_.IfAlive(on_read));
 }
 

@@ -1,6 +1,6 @@
 // Acquirer: hands a queue's records to the workers that ask, one worker after the other. Records
-// that wait for another attempt go before new ones. It never waits for records, only for the disk
-// and for the unpacking of a batch. On the partition's shard.
+// that wait for another attempt go before new ones. It never waits for records, only for the disk,
+// briefly for the bucket, and for the unpacking of a batch. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,8 @@
 #include <optional>
 
 #include "server/partition/queues/batch_window.h"
+#include "server/partition/queues/bucket_detour.h"
+#include "server/partition/queues/excerpts.h"
 #include "server/partition/queues/parcel.h"
 #include "server/partition/queues/settle_journal.h"
 
@@ -33,8 +35,10 @@ class Acquirer {
   bool IsFull() const;
   /// Why the last read failed for good; empty: it did not.
   const std::string& damage() const { return damage_; }
-  bool keeps_batches() const { return !fresh_.empty() || !retried_.empty(); }
+  const BucketDetour& detour() const { return detour_; }
+  bool keeps_batches() const { return !fresh_.empty() || !retried_.empty() || !excerpts_.empty(); }
   void DropBatches();
+  void DropOldExcerpts(int64_t now_us) { excerpts_.Expire(now_us); }
 
  private:
   struct Call {
@@ -68,6 +72,8 @@ class Acquirer {
   std::deque<Call> calls_;
   BatchWindow fresh_{core_.memory()};
   BatchWindow retried_{core_.memory()};
+  Excerpts excerpts_{core_.memory()};  // of the batches that `retried_` has held
+  BucketDetour detour_{core_};
   bool is_pumping_ = false;
   bool waits_ = false;  // for a read, for the workers, or for the next turn
   std::string damage_;

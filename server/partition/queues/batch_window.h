@@ -18,6 +18,7 @@ struct KeptBatch {
   OffsetRange offsets;
   int32_t records = 0;
   bool is_compressed = false;
+  bool is_excerpt = false;  // it lacks records that the log has
   std::optional<UnpackedBatch> unpacked = {};
 
   bool has_holes() const { return records != offsets.size(); }
@@ -44,6 +45,7 @@ class BatchWindow {
   /// One of its batches was unpacked.
   void Count(size_t bytes);
   bool empty() const { return covered_.empty(); }
+  const std::vector<std::shared_ptr<KeptBatch>>& batches() const { return batches_; }
 
  private:
   QueueMemory& memory_;

@@ -47,6 +47,15 @@ const DeliveryTable::Run* DeliveryTable::Last(Phase phase) const {
   return order.empty() ? nullptr : &runs_.runs().at(order.rbegin()->second);
 }
 
+const DeliveryTable::Run* DeliveryTable::FirstReadyFrom(int64_t offset) const {
+  const auto& order = Of(Phase::kReady).order;
+  auto found = order.begin();
+  while (found != order.end() && found->second < offset) {
+    found = order.lower_bound({found->first, offset});
+  }
+  return found == order.end() ? nullptr : &runs_.runs().at(found->second);
+}
+
 int64_t DeliveryTable::start_offset() const {
   return runs_.empty() ? next_ : runs_.runs().begin()->first;
 }

@@ -59,6 +59,8 @@ class DeliveryTable {
   /// The run with the fewest deliveries, the earliest date or lock, or the lowest offset.
   const Run* First(Phase phase) const;
   const Run* Last(Phase phase) const;
+  /// Of the ready runs that begin at `offset` or later.
+  const Run* FirstReadyFrom(int64_t offset) const;
   /// The first offset that is not finished.
   int64_t start_offset() const;
   /// The first that is ready, locked or new. It looks at all runs.

@@ -22,6 +22,12 @@ size_t Parcel::BytesOf(const Part* part, const KeptBatch& batch, OffsetRange mor
   return std::min(whole, before + kept.unpacked->BytesOf(more).value_or(whole));
 }
 
+bool Parcel::MayAdd(const KeptBatch& batch) const {
+  const auto found = parts_.find(batch.offsets.first);
+  if (found == parts_.end() || found->second.batch.get() == &batch) return true;
+  return !batch.is_excerpt && !found->second.batch->is_excerpt;
+}
+
 size_t Parcel::BytesWith(const KeptBatch& batch, OffsetRange offsets) const {
   const auto found = parts_.find(batch.offsets.first);
   if (found == parts_.end()) return bytes_ + BytesOf(nullptr, batch, offsets);

@@ -17,6 +17,8 @@ class Parcel {
   static bool IsWorthSlicing(const KeptBatch& batch, int64_t records);
 
   int64_t records() const { return records_; }
+  /// An answer has one copy of each batch, and an excerpt cannot stand for another.
+  bool MayAdd(const KeptBatch& batch) const;
   /// The size of the answer if these records are added.
   size_t BytesWith(const KeptBatch& batch, OffsetRange offsets) const;
   void Add(const std::shared_ptr<KeptBatch>& batch, AcquiredRange range);

@@ -22,6 +22,8 @@ struct QueueMemory {
 
   explicit QueueMemory(size_t its_max_runs = kMaxRuns) : max_runs(its_max_runs) {}
 
+  size_t max_kept_bytes() const { return max_runs * kKeptBytesOfRun; }
+
   const size_t max_runs;
   std::atomic<size_t> runs = 0;
   std::atomic<size_t> kept_bytes = 0;

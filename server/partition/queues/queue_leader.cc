@@ -102,6 +102,7 @@ QueueBacklog QueueLeader::Backlog() {
   }
   hinder(QueueHindrance::kDeadLetters, courier_.hindrance());
   hinder(QueueHindrance::kDamaged, acquirer_.damage());
+  hinder(QueueHindrance::kBucket, acquirer_.detour().hindrance());
   return backlog;
 }
 
@@ -155,6 +156,7 @@ void QueueLeader::WakeWatchers(int64_t now_us) {
 
 void QueueLeader::Tidy(int64_t now_us) {
   backlog_.DateOldest();
+  acquirer_.DropOldExcerpts(now_us);
   if (!std::exchange(was_asked_, false) && acquirer_.is_idle()) acquirer_.DropBatches();
   tidy_at_us_ = acquirer_.keeps_batches() ? now_us + kTidyAfterUs : 0;
 }

@@ -116,6 +116,46 @@ TEST(Queue, AHeldAndManyDelayedRecordsHoldUpNoOtherAndNoneIsEarlyAfterARefill) {
   EXPECT_EQ(queue.Drain().size(), 2'000U);
 }
 
+TEST(Queue, RecordsThatFallDueInNoOrderDoNotEachCostAReadOfTheirBatch) {
+  constexpr int kBatches = 20;
+  constexpr int kDelayedOfBatch = 50;
+  QueueCluster queue(WithDates(), {.cache_bytes = 0});
+  queue.AwaitOpen();
+  const int64_t first_ms = queue.DateMs() + 60'000;
+  // Every 20 ms one record falls due, of each batch in turn, for twice as long as excerpts reach.
+  for (int batch = 0; batch < kBatches; ++batch) {
+    std::map<int, int64_t> dates;
+    for (int i = 0; i < kDelayedOfBatch; ++i) {
+      dates[20 * i] = first_ms + (int64_t{20} * ((i * kBatches) + batch));
+    }
+    queue.Add(1'000, dates, 100);
+  }
+  queue.Drain();
+  queue.RunFor((first_ms - queue.DateMs()) * 1000);
+  const storage::MemLogStore& store = queue.store(queue.Leader());
+  const size_t reads_before = store.reads();
+  size_t taken = 0;
+  while (queue.DateMs() < first_ms + 21'000) {
+    queue.RunFor(10'000);
+    taken += queue.Drain().size();
+  }
+  EXPECT_EQ(taken, size_t{kBatches} * kDelayedOfBatch);
+  EXPECT_GE(store.reads() - reads_before, size_t{kBatches});
+  EXPECT_LE(store.reads() - reads_before, size_t{kBatches} * 3);
+}
+
+TEST(Queue, ARecordThatFailsAfterItsBatchWasExcerptedIsNotSkipped) {
+  QueueCluster queue;
+  for (int batch = 0; batch < 2; ++batch) queue.Add(1'000, {}, 100);
+  ASSERT_EQ(queue.Take("a", 2'000), Span(0, 2'000));
+  queue.RunFor(3 * kSec);  // so that the leader drops the batches
+  ASSERT_TRUE(queue.Settle("a", {10, 1'010}, kReturn).ok());
+  ASSERT_TRUE(queue.Settle("a", {20, 40}, kRelease).ok());
+  ASSERT_EQ(queue.Take("b", 2), (Offsets{10, 1'010}));
+  ASSERT_TRUE(queue.Settle("a", {30}, kRelease).ok());
+  EXPECT_EQ(queue.Drain(), (Offsets{20, 30, 40}));
+}
+
 TEST(Queue, BackoffDoublesAndOutlastsARestart) {
   QueueCluster queue(Settings{{"share.retry.backoff.ms", "20000"}});
   queue.Add(1);

@@ -1,0 +1,34 @@
+// BucketDetour: while the bucket is slow or fails, a queue goes on with the records on the disks.
+// The detour asks for the record that it missed, and ends once that has come. On the partition's
+// shard.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "server/partition/queues/queue_core.h"
+
+namespace jangada::server::queues {
+
+class BucketDetour {
+ public:
+  explicit BucketDetour(QueueCore& core) : core_(core) {}
+
+  /// The record at `offset` has not come from the bucket in time.
+  void Begin(int64_t offset);
+  /// The queue takes no record below it for now.
+  int64_t first_offset() const {
+    return is_active_ ? core_.partition.state().local_start_offset() : 0;
+  }
+  /// Why the last try has failed; empty: none has.
+  const std::string& hindrance() const { return hindrance_; }
+
+ private:
+  void Ask(int64_t offset);
+
+  QueueCore& core_;
+  bool is_active_ = false;
+  std::string hindrance_;
+};
+
+}  // namespace jangada::server::queues
