@@ -1,5 +1,6 @@
 #include "base/troubles.h"
 
+#include <algorithm>
 #include <chrono>
 #include <mutex>
 
@@ -69,6 +70,14 @@ void Note(const Trouble& trouble, std::string_view detail) {
                "this node has {}{}{}; {} times={}", trouble.what, impact.empty() ? "" : ": ",
                impact, trouble.next, times);
   }
+}
+
+void End(const Trouble& trouble) {
+  Registry& registry = TheRegistry();
+  const std::lock_guard lock(registry.mutex);
+  const auto found = registry.by_what.find(trouble.what);
+  if (found == registry.by_what.end()) return;
+  found->second.last_us = std::min(found->second.last_us, NowUs() - kRememberedUs - 1);
 }
 
 void NoteLoggedError(std::string_view format) {

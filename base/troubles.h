@@ -26,6 +26,8 @@ struct Trouble {
 /// `trouble` is a constant. `detail` is shown to all who may describe the cluster, so it names no
 /// topic and no group: "the last from 10.0.0.7".
 void Note(const Trouble& trouble, std::string_view detail = {});
+/// The trouble is known to be over, so status tells of it no longer.
+void End(const Trouble& trouble);
 /// For the log, which calls it with each error's format.
 void NoteLoggedError(std::string_view format);
 

@@ -55,6 +55,7 @@ void BackupRounds::OnGeneration(const BackupState& backup, const Result<uint32_t
 }
 
 void BackupRounds::Collect(const BackupState& backup) {
+  collects_since_us_ = context_.home.NowUs();
   // A restore orders the tails of all nodes by their dates.
   const std::optional<int64_t> now_ms = context_.date.AgreedNowMs(context_.home);
   if (!now_ms) {
@@ -110,6 +111,7 @@ void BackupRounds::OnCollected(const TailOrder& order, std::vector<ShardTail> pa
                                                          : std::numeric_limits<uint64_t>::max());
   directory.set_needs_from_ms(needs_from_ms);
   directory.set_erased_ms(has_erased ? order.backup.erase_ms : 0);
+  directory.set_positions_late_ms((context_.home.NowUs() - collects_since_us_) / 1000);
   directory.set_previous_ms(std::exchange(previous_ms_, order.date_ms));
   const Bytes& head = tail.object.parts.front() = bucket::Seal(directory.SerializeAsString());
   const bucket::DatedKey name{order.date_ms, context_.broker.self(), std::ssize(head)};

@@ -56,6 +56,7 @@ class BackupRounds {
   std::optional<Tail> unwritten_;
   uint32_t last_generation_ = 0;
   int64_t last_date_ms_ = 0;
+  int64_t collects_since_us_ = 0;
   int64_t previous_ms_ = 0;  // of the last tail
   Summary written_;
   std::string problem_;

@@ -200,6 +200,11 @@ void BackupSteward::SweepIfDue(const BackupState& backup) {
 }
 
 void BackupSteward::OnNewestPoint(const BackupState& backup, const PointPtr& newest, bool is_due) {
+  // The bucket has lost the last image, or it is damaged.
+  if (newest->image_ms < image_date_ms_ && image_date_ms_ <= newest->query.until_ms) {
+    image_ = {};
+    imaged_version_ = 0;
+  }
   if (backup.erase_ms > backup.erased_ms && imaged_ms_ >= backup.erase_ms &&
       newest->reaches_floor && std::min(newest->floor_ms, newest->erased_ms) >= backup.erase_ms) {
     return Sweep(newest, newest, backup.erase_ms);

@@ -29,6 +29,7 @@ void FirstLook::Work() {
   // A bucket that cannot be asked must not keep a new cluster from serving.
   context_.broker.SetAwaitsRestore(is_empty && has_found_.value_or(!has_looked_));
   if (is_empty && has_found_.value_or(false)) troubles::Note(kAwaited);
+  if (!is_empty) troubles::End(kAwaited);
   if (metadata->backup != nullptr) return problem_.clear();
   if (has_found_ || std::exchange(is_looking_, true)) return;
   ListBackups(context_, [this](const Result<std::vector<Uuid>>& backups) {

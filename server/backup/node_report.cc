@@ -116,6 +116,7 @@ void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, in
     return troubles::Note(kReadOnly, backup->is_read_only ? "it has not taken it over"
                                                           : "another cluster has taken it over");
   }
+  troubles::End(kReadOnly);
   if (report.last_sweep().fault_count() > 0) {
     bucket::NoteTrouble(
         {ErrorCode::kDataCorrupt,
@@ -124,7 +125,7 @@ void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, in
   const int64_t behind_ms = context.NowMs() - punctual_ms;
   const int64_t allowed_ms =
       std::max(kLeastBehindMs, kRoundsBehind * context.bucket.config().interval_ms);
-  if (report.partitions() == 0 || behind_ms <= allowed_ms) return;
+  if (report.partitions() == 0 || behind_ms <= allowed_ms) return troubles::End(kBehind);
   std::string detail = std::to_string(behind_ms / 1000) + " s behind";
   if (report.waiting_compactions() > 0) detail += ", and compaction waits";
   troubles::Note(kBehind, report.problem().empty() ? detail : detail + ": " + report.problem());

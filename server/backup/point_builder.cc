@@ -71,13 +71,21 @@ void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& dire
        ++later) {
     Group& group = later->second;
     if (IsOpen(group)) --open_;
-    if (!group.has_position) group.is_older_than_tails = false;
+    if (!group.has_position) {
+      group.is_older_than_tails = false;
+      group.position_ms = date_ms;
+    }
     group.is_chosen = group.has_position = true;
   }
   if (!wants_all_) return;
-  for (const auto& note : directory.partitions()) AddNote(note, date_ms);
-  for (const auto& note : directory.offsets()) AddOffsets(note, date_ms);
+  const bool is_later = HasLaterPositions(date_ms, directory);
+  for (const auto& note : directory.partitions()) AddNote(note, date_ms, is_later);
+  for (const auto& note : directory.offsets()) AddOffsets(note, is_later);
   if (tail.bytes > tail.name.head_bytes) point_.tails.push_back(tail);
+}
+
+bool PointBuilder::HasLaterPositions(int64_t date_ms, const TailDirectory& directory) const {
+  return date_ms > positions_ms_ || directory.positions_late_ms() > positions_ms_ - date_ms;
 }
 
 void PointBuilder::AddDamaged(const bucket::DatedKey& name, const std::string& key) {
@@ -114,6 +122,10 @@ void PointBuilder::DropReplacedLeaders(const std::vector<Claim>& claims, int64_t
 
 void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirectory& directory) {
   point_.max_term = std::max(point_.max_term, claim.term);
+  if (claim.group.value() >= point_.image.next_group) {
+    point_.unlisted_groups.insert(claim.group);
+    point_.unlisted_since_ms = date_ms;
+  }
   const auto found = groups_.find(claim.group);
   if (found == groups_.end()) return;
   Group& group = found->second;
@@ -132,8 +144,9 @@ void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirec
     if (!group.is_partition) group.notes.clear();
   }
   if (is_used) group.erased_ms = std::min(group.erased_ms, directory.erased_ms());
-  if (date_ms <= positions_ms_ && !group.has_position) {
+  if (!group.has_position && !HasLaterPositions(date_ms, directory)) {
     group.is_older_than_tails = false;
+    group.position_ms = date_ms;
     group.has_position = is_used = true;
   }
   if (is_used) group.floor_ms = std::min(group.floor_ms, directory.needs_from_ms());
@@ -142,19 +155,19 @@ void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirec
   if (was_open && !IsOpen(group)) --open_;
 }
 
-void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms) {
+void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms,
+                           bool is_later) {
   const auto found = groups_.find(GroupId(note.group()));
   if (found == groups_.end()) return;
   Group& group = found->second;
-  if (!note.queues().empty() && date_ms > positions_ms_) group.later_queues = note.queues();
-  if (!note.queues().empty() && date_ms <= positions_ms_ && !group.queues) {
-    group.queues = note.queues();
-  }
+  if (!note.queues().empty() && is_later) group.later_queues = note.queues();
+  if (!note.queues().empty() && !is_later && !group.queues) group.queues = note.queues();
   if (group.is_chosen && note.term() != group.term) return;
   Notes& notes = group.notes[note.term()];
   if (notes.log_start_offset < 0) {
     notes.log_start_offset = note.log_start_offset();
     notes.empty_at = note.empty_at();
+    notes.clean_point = note.clean_point();
   }
   if (!notes.chunks && !note.chunks().empty()) {
     notes.chunks = bucket::BucketState::Decode(note.chunks());
@@ -162,10 +175,9 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
   if (note.has_piece()) notes.AddPiece(note.piece(), date_ms);
 }
 
-void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, int64_t date_ms) {
+void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later) {
   const auto found = groups_.find(GroupId(note.group()));
   if (found == groups_.end() || found->second.has_all_offsets) return;
-  const bool is_later = date_ms > positions_ms_;
   if (is_later && !note.all()) return;
   ConsumerGroups& groups = (is_later ? later_offsets_ : point_.offsets)[found->first];
   if (is_later) groups.clear();
@@ -193,6 +205,7 @@ PartitionPoint PointBuilder::PointOf(const Group& group) const {
     backup.chunks.Trim(backup.log_start_offset, kNever);
   }
   backup.end_offset = backup.chunks.index().end_offset;
+  backup.clean_point = std::min(notes.clean_point, backup.end_offset);
   // The backup began after the positions were to be taken: its first ones must do.
   backup.queues = group.queues.value_or(group.is_older_than_tails ? group.later_queues : "");
   const bool has_pieces =
@@ -231,7 +244,9 @@ void PointBuilder::FindMissingTails() {
 
 void PointBuilder::Finish() {
   int64_t complete_ms = kNever;
+  point_.repeats_from_ms = positions_ms_;
   for (const auto& [id, group] : groups_) {
+    point_.repeats_from_ms = std::min(point_.repeats_from_ms, group.position_ms);
     if (group.is_partition && group.complete_ms > 0) {
       complete_ms = std::min(complete_ms, group.complete_ms);
     }

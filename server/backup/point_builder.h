@@ -34,6 +34,7 @@ class PointBuilder {
   struct Notes {
     int64_t log_start_offset = -1;  // -1: nothing
     int64_t empty_at = 0;
+    int64_t clean_point = 0;
     std::optional<bucket::BucketState> chunks = {};
     bool was_incomplete = false;
     // The newest pieces, as far back as they are without a hole.
@@ -52,6 +53,7 @@ class PointBuilder {
     uint64_t term = 0;          // the chosen one; until is_chosen, the newest
     bool is_chosen = false;     // or the group did not exist yet
     bool has_position = false;  // a tail up to positions_ms has named it, or likewise
+    int64_t position_ms = std::numeric_limits<int64_t>::max();  // the date of that tail
     int64_t complete_ms = 0;
     std::map<uint64_t, Notes> notes = {};
     std::optional<std::string> queues = {};
@@ -69,8 +71,10 @@ class PointBuilder {
   /// Forgets what newer tails have said of groups that had a later leader by this date.
   void DropReplacedLeaders(const std::vector<Claim>& claims, int64_t date_ms);
   void AddClaim(const Claim& claim, int64_t date_ms, const TailDirectory& directory);
-  void AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms);
-  void AddOffsets(const TailDirectory::OffsetsNote& note, int64_t date_ms);
+  /// Whether the tail's offsets and queues may be from behind positions_ms.
+  bool HasLaterPositions(int64_t date_ms, const TailDirectory& directory) const;
+  void AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms, bool is_later);
+  void AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later);
   PartitionPoint PointOf(const Group& group) const;
   void FindMissingTails();
 

@@ -1,5 +1,6 @@
 #include "server/backup/restore_orders.h"
 
+#include <algorithm>
 #include <limits>
 #include <memory>
 #include <utility>
@@ -48,10 +49,11 @@ void FindOwner(const Context& context, const Uuid& backup, Callback<Result<Owner
 Status CheckSilent(const Context& context, const Owner& owner) {
   const int64_t silent_ms = context.NowMs() - owner.wrote_ms;
   if (owner.is_this_cluster || silent_ms >= context.bucket.tuning().owner_silence_ms) return {};
-  return Error{ErrorCode::kFailedPrecondition,
-               "the cluster that owns the backup wrote to it " +
-                   std::to_string(std::max<int64_t>(silent_ms, 0) / 1000) +
-                   " s ago; stop it and wait a minute, rehearse with --rehearse, or use --force"};
+  return Error{
+      ErrorCode::kFailedPrecondition,
+      "the cluster that owns the backup wrote to it " +
+          std::to_string(std::max<int64_t>(silent_ms, 0) / 1000) +
+          " s ago; stop it and wait a minute, or use --force; a rehearsal may run beside it"};
 }
 
 Error DoesNotReachBack() {
@@ -128,6 +130,20 @@ Status CheckOwnerAsPlanned(const Context& context, const Owner& owner,
                "the backup has newer records than the plan; make a new one"};
 }
 
+Status CheckSound(const RestorePoint& point) {
+  const bool lacks_tail = std::ranges::any_of(point.partitions, [](const auto& one) {
+    return one.second.lack == PartitionPoint::Lack::kLostTail;
+  });
+  if (!lacks_tail && point.faults.empty()) return {};
+  const std::string what = point.faults.empty()
+                               ? "a tail is missing"
+                               : "the object " + point.faults[0].key + " " + point.faults[0].what;
+  return Error{ErrorCode::kFailedPrecondition,
+               what +
+                   "; put it back and make a new plan, or accept what this plan says is lost "
+                   "with --skip-damaged"};
+}
+
 /// The owner object comes first: a cluster that has it can repeat the order.
 void TakeOverAndRestore(const Context& context, const v1::ApplyRestoreRequest& request,
                         BackupChange change, Callback<Status> done) {
@@ -178,8 +194,14 @@ void RestoreIfEmpty(const Context& context, const v1::ApplyRestoreRequest& reque
         (request.plan().goes_back() && !point.reaches_floor)) {
       return done(DoesNotReachBack());
     }
+    if (const Status sound = CheckSound(point); !sound.ok() && !request.skip_damaged()) {
+      return done(sound);
+    }
     change.image = point.image_bytes;
-    if (change.state.restore) change.state.restore->first_term = FirstTermOf(point);
+    if (std::optional<RestoreState>& restore = change.state.restore) {
+      restore->first_term = FirstTermOf(point);
+      restore->repeats_from_ms = point.repeats_from_ms;
+    }
     log::Info("restoring from the bucket backup={} generation={} until_ms={} rehearsal={}",
               change.state.id.ToString(), point.query.generation, point.query.until_ms,
               request.rehearse());

@@ -77,6 +77,7 @@ v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadat
   plan.set_until_ms(std::max(point.newest_ms, point.image_ms));
   plan.set_complete_ms(point.complete_ms);
   plan.set_positions_ms(point.positions_ms);
+  plan.set_repeats_from_ms(point.repeats_from_ms);
   plan.set_first_term(FirstTermOf(point));
   for (const auto& topic : point.image.StoredTopics()) {
     if (topic->kind == TopicKind::kRecords) AddTopic(point, *topic, metadata, &plan);
@@ -85,6 +86,12 @@ v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadat
   for (size_t i = 0; i < std::min(point.faults.size(), kFaultsShown); ++i) {
     plan.add_warnings("the object " + point.faults[i].key + " " + point.faults[i].what +
                       ", so records, positions or settings from its date on may be lost");
+  }
+  if (!point.unlisted_groups.empty()) {
+    plan.add_warnings(
+        "topics or partitions were created after the backup's last list of topics, and are left "
+        "out with their records (partitions: " +
+        std::to_string(point.unlisted_groups.size()) + ")");
   }
   if (const Status empty = CheckMayRestore(metadata); !empty.ok()) {
     plan.add_warnings(empty.error().message);

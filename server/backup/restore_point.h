@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -64,12 +65,15 @@ struct RestorePoint {
   int64_t newest_ms = 0;    // of the tails; 0: there is none
   int64_t complete_ms = 0;  // of all partitions that have ever been
   int64_t positions_ms = 0;
-  int64_t floor_ms = 0;        // no older tail is needed
-  bool reaches_floor = false;  // and the sweep has taken none that is
+  int64_t repeats_from_ms = 0;  // the oldest tail that gives a group's positions
+  int64_t floor_ms = 0;         // no older tail is needed
+  bool reaches_floor = false;   // and the sweep has taken none that is
   int64_t erased_ms = 0;
   uint64_t max_term = 0;
   std::map<GroupId, PartitionPoint> partitions = {};
   std::map<GroupId, ConsumerGroups> offsets = {};
+  std::set<GroupId> unlisted_groups = {};  // tails name them, and they are newer than the image
+  int64_t unlisted_since_ms = 0;
   std::vector<Tail> tails = {};  // those with records, the oldest first
   std::vector<Fault> faults = {};
 };

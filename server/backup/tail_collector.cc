@@ -77,6 +77,7 @@ void TailCollector::AddPartitions(ShardTail* tail) const {
       to->set_term(led.term);
       to->set_log_start_offset(note->log_start_offset);
       to->set_empty_at(note->empty_at);
+      to->set_clean_point(note->clean_point);
       to->set_chunks(std::move(note->chunks));
       to->set_queues(std::move(note->queues));
       if (!note->block.empty()) {

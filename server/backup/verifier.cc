@@ -1,5 +1,7 @@
 #include "server/backup/verifier.h"
 
+#include <algorithm>
+
 #include "server/backup/bucket_walk.h"
 #include "server/backup/catalog.h"
 
@@ -26,6 +28,7 @@ void Verifier::Check(const Uuid& backup, uint32_t last_generation, bool reads_re
   const int64_t until_ms = context_.NowMs() + ClusterClock::kFarMs;
   const auto on_point = [this, reads_records](const Result<PointPtr>& point) {
     if (!point.ok()) return End(point.error());
+    CheckImage(**point);
     BucketWalk::Run(context_, {.newest = *point, .reads_records = reads_records}, progress_,
                     [this](const Status& walked) { End(walked); });
   };
@@ -34,6 +37,19 @@ void Verifier::Check(const Uuid& backup, uint32_t last_generation, bool reads_re
                    if (!generation.ok()) return End(generation.error());
                    LoadPoint(context_, {backup, *generation, until_ms}, on_point);
                  });
+}
+
+/// An image follows a new topic within a round, unless uploads fail.
+void Verifier::CheckImage(const RestorePoint& point) {
+  constexpr int64_t kLeastPatienceMs = 20'000;
+  const int64_t patience_ms = std::max(kLeastPatienceMs, 4 * context_.bucket.config().interval_ms);
+  if (point.unlisted_groups.empty() || point.newest_ms - point.unlisted_since_ms < patience_ms) {
+    return;
+  }
+  progress_->set_fault_count(progress_->fault_count() + 1);
+  v1::Verification::Fault* fault = progress_->add_faults();
+  fault->set_key(bucket::ImagesFolder(point.query.backup, point.query.generation));
+  fault->set_what("lacks the image with the newest topics");
 }
 
 void Verifier::End(const Status& status) {

@@ -6,6 +6,7 @@
 
 #include "jangada/v1/backup.pb.h"
 #include "server/backup/context.h"
+#include "server/backup/restore_point.h"
 
 namespace jangada::server::backup {
 
@@ -18,6 +19,7 @@ class Verifier {
 
  private:
   void Check(const Uuid& backup, uint32_t last_generation, bool reads_records);
+  void CheckImage(const RestorePoint& point);
   void End(const Status& status);
 
   const Context& context_;

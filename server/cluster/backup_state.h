@@ -14,8 +14,9 @@ namespace jangada::server {
 /// Dates are milliseconds since 1970.
 struct RestoreState {
   uint32_t source_generation = 0;
-  int64_t until_ms = 0;      // no later tail is read
-  int64_t positions_ms = 0;  // groups and queues go on from where they were then
+  int64_t until_ms = 0;         // no later tail is read
+  int64_t positions_ms = 0;     // groups and queues go on from their last tails before it
+  int64_t repeats_from_ms = 0;  // the oldest of those
   /// A restored group has its former id plus the shift, which is less than `end_group`.
   uint64_t group_shift = 0;
   uint64_t end_group = 0;
@@ -37,6 +38,7 @@ struct RestoreState {
   }
   static void Fields(auto& m, auto& v) {
     v(m.source_generation), v(m.until_ms), v(m.positions_ms), v(m.first_term), v(m.skips_damaged);
+    v(m.repeats_from_ms);
   }
   friend bool operator==(const RestoreState&, const RestoreState&) = default;
 };

@@ -229,6 +229,8 @@ constexpr std::array kKeys = {
           return SetNumber(text, 1, kInt64Max, &config->producer_id_expiration_ms);
         },
         "An idempotent producer that sent nothing for so long is forgotten, in milliseconds."},
+    IgnoredText("remote.copy.lag.bytes", "-1"),
+    IgnoredText("remote.copy.lag.ms", "0"),
     Key{"remote.log.copy.disable", "false", "true or false",
         [](std::string_view text, TopicConfig* config) {
           config->uploads = !IsFlag(text, "true");

@@ -41,7 +41,7 @@ void RestoreQueues(const QueueSet& former, const RestoreState& restore, ClusterM
     for (auto [key, binding] : queue->topics) {
       binding.id = restore.QueueIdOf(binding.id);
       // A partition without a state of this queue got it later than the positions were taken.
-      if (binding.start_ms == kEnd) binding.start_ms = restore.positions_ms;
+      if (binding.start_ms == kEnd) binding.start_ms = restore.repeats_from_ms;
       restored->topics[GroupId(key.value() + restore.group_shift)] = binding;
     }
     queues->Erase(name);

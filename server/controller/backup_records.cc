@@ -24,6 +24,7 @@ void WriteBackup(const BackupState& state, v1::controller::Backup* out) {
   to->set_source_generation(state.restore->source_generation);
   to->set_until_ms(state.restore->until_ms);
   to->set_positions_ms(state.restore->positions_ms);
+  to->set_repeats_from_ms(state.restore->repeats_from_ms);
   to->set_group_shift(state.restore->group_shift);
   to->set_end_group(state.restore->end_group);
   to->set_first_term(state.restore->first_term);
@@ -54,6 +55,7 @@ BackupState ReadBackup(const v1::controller::Backup& in, bool* good) {
   state.restore = {.source_generation = from.source_generation(),
                    .until_ms = from.until_ms(),
                    .positions_ms = from.positions_ms(),
+                   .repeats_from_ms = from.repeats_from_ms(),
                    .group_shift = from.group_shift(),
                    .end_group = from.end_group(),
                    .first_term = from.first_term(),

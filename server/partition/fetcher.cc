@@ -221,6 +221,9 @@ void Fetcher::OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int6
   if (core_.in_trash()) return fetch.done(PartitionClosed());
   if (const Status serves = CheckServes(fetch); !serves.ok()) return fetch.done(serves.error());
   if (fetch.offset < state_.log_start_offset()) return fetch.done(OutOfRange(fetch.offset));
+  if (!read.ok() && read.error().code == ErrorCode::kIoError && fetch.awaits_bucket) {
+    read = Error{ErrorCode::kUnavailable, read.error().message};
+  }
   if (!read.ok()) return fetch.done(replica_.IsReadyLeader() ? read.error() : AskTheLeader());
   std::vector<raft::Entry>& entries = read->entries;
   if (read->is_pending && fetch.awaits_bucket) {

@@ -1,6 +1,7 @@
 #include "server/partition/offset_finder.h"
 
 #include <algorithm>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <utility>
@@ -138,10 +139,28 @@ void OffsetFinder::ListMaxTimestamp(Done done) {
     return ListPeak(std::move(done));
   }
   SeekRemote(state_.log_start_offset(), remote_ms,
-             [this, alive = core_.life(),
+             [this, alive = core_.life(), remote_ms,
               done = std::move(done)](const Result<ListedOffset>& found) mutable {
                if (!found.ok() || found->offset >= 0) return done(found);
-               alive.expired() ? done(PartitionClosed()) : ListPeak(std::move(done));
+               if (alive.expired()) return done(PartitionClosed());
+               // That record is deleted.
+               if (!state_.chunks().is_restored()) return ListPeak(std::move(done));
+               BisectTime({}, remote_ms, std::move(done));
+             });
+}
+
+/// The greatest timestamp is at least that of `best`, and below `too_late_ms`.
+void OffsetFinder::BisectTime(ListedOffset best, int64_t too_late_ms, Done done) {
+  if (best.timestamp_ms + 1 >= too_late_ms) return done(best);
+  const int64_t middle_ms = std::midpoint(too_late_ms - 1, best.timestamp_ms + 1);
+  SeekRemote(state_.log_start_offset(), middle_ms,
+             [=, this, alive = core_.life(),
+              done = std::move(done)](const Result<ListedOffset>& found) mutable {
+               if (!found.ok()) return done(found);
+               if (alive.expired()) return done(PartitionClosed());
+               if (found->offset < 0) return BisectTime(best, middle_ms, std::move(done));
+               if (found->timestamp_ms >= too_late_ms) return done(found);  // it came meanwhile
+               BisectTime(*found, too_late_ms, std::move(done));
              });
 }
 

@@ -29,6 +29,7 @@ class OffsetFinder {
   ListedOffset Listed(int64_t offset, int64_t timestamp_ms) const;
 
   void ListMaxTimestamp(Done done);
+  void BisectTime(ListedOffset best, int64_t too_late_ms, Done done);
   void ListPeak(Done done);
   void FindGreatest(int64_t offset, Done done);
   void ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak best, Done done);

@@ -277,6 +277,14 @@ void PartitionState::Trim(const TrimCommand& trim) {
   while (peaks_.size() > 1 && peaks_[1].base_offset <= log_start_offset_) peaks_.pop_front();
 }
 
+bool PartitionState::ChunksHoldCleanedRecords() const {
+  const CleanPoints points = compaction_.points();
+  const bucket::ChunkIndex& index = chunks_.index();
+  return !index.extents.empty() && !has_remote_records() &&
+         points.clean_point > log_start_offset_ &&
+         (points.clean_point > index.clean_point || points.delete_horizon > index.delete_horizon);
+}
+
 raft::Term PartitionState::EpochOf(int64_t offset) const {
   if (offset < log_start_offset_ || offset >= high_watermark_) return 0;
   auto after =

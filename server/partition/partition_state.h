@@ -105,6 +105,8 @@ class PartitionState {
   /// Lowest offset that the disks must hold. Records below it are only in the bucket.
   int64_t local_start_offset() const { return std::max(log_start_offset_, chunks_.local_start()); }
   bool has_remote_records() const { return chunks_.local_start() > log_start_offset_; }
+  /// Whether the chunks may have records that compaction has removed from the log.
+  bool ChunksHoldCleanedRecords() const;
   bool IsRemote(int64_t offset) const {
     return offset < chunks_.local_start() && offset >= log_start_offset_;
   }

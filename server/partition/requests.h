@@ -72,8 +72,8 @@ struct FetchRequest {
   /// The topic that `offset` belongs to; zero: whichever has the name. The gRPC API checks it.
   Uuid topic_id = {};
   /// Records that come from the bucket are awaited for some seconds beyond `max_wait_us`, and then
-  /// it is kUnavailable. False: at that time the answer is empty. The download goes on in both
-  /// cases.
+  /// it is kUnavailable, as is a bucket that fails. False: at that time the answer is empty, and a
+  /// failure is kIoError. The download goes on in both cases.
   bool awaits_bucket = true;
 };
 

@@ -1,9 +1,11 @@
 """A node beside a bucket that is away, slow, damaged or wrongly named, and what an erasure leaves in one."""
 
+import concurrent.futures
 import json
 import subprocess
 import unittest
 
+import jangada
 from confluent_kafka import KafkaError
 
 from tests.backup import raw_kafka
@@ -83,6 +85,64 @@ class BucketFaultsTest(BucketCase):
         with Reader(cluster, "remote", {"fetch.wait.max.ms": 500}) as reader:
             self.assertEqual(reader.read(len(sent)), sent)
         self.assertLessEqual(cluster.requests("gets"), 2 * len(self.chunks(cluster, "remote")))  # a footer and a block
+
+    def test_our_readers_wait_for_a_failing_bucket_and_a_queue_goes_on_with_its_other_records(self):
+        cluster = self.start("object_storage.chunk_age_ms=200")
+        cluster.create("jobs", *tiered(100))
+        cluster.do("queue", "create", "workers", "jobs")
+        produce(cluster, "jobs", ["again"])
+        with jangada.Client(cluster.addresses()) as client:
+            with jangada.Worker(client, "workers", "jobs") as worker:
+                worker.poll(PATIENCE).reject().result(PATIENCE)
+            await_tiered(cluster, "jobs")
+        self.bucket.set_faults(shares={"denied": 1.0}, only=["get"])
+        cluster.do("topic", "alter", "jobs", "--set", "local.retention.ms=1h")
+        cluster.do("queue", "redrive", "workers")
+        cluster.restart(1)  # which empties its caches
+        produce(cluster, "jobs", ["new"])
+
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            reader = pool.submit(consume, cluster, "jobs")
+            self.assertEqual(consume(cluster, "jobs", "--queue", "workers", "--count", 1), ["new"])
+            wait_until(lambda: cluster.json("queue", "describe", "workers")["hindrance"] == "bucket", PATIENCE,
+                       "the queue to name the bucket", 0.2)
+            self.assertIn("queue_stuck", causes(cluster))
+            self.bucket.set_faults()
+            self.assertEqual(reader.result(), ["again", "new"])
+        self.assertEqual(consume(cluster, "jobs", "--queue", "workers", "--count", 1), ["again"])
+
+    def test_the_sweep_replaces_a_lost_image(self):
+        cluster = self.start("object_storage.delete_delay_ms=2000")
+        for topic in ("early", "late"):
+            cluster.create(topic)
+            await_upload(cluster.json)
+
+        def newest_image():
+            return min((key for key in self.bucket.objects() if "/images/" in key), default="")
+        self.bucket.delete(lost := newest_image())
+        wait_until(lambda: "" < newest_image() < lost, PATIENCE, "a new image", 0.2)
+
+    def test_records_that_compaction_has_removed_return_neither_by_tiering_nor_by_a_restore(self):
+        cluster = self.start(*QUICK_CHUNKS)
+        for topic in ("tiered", "restored"):
+            cluster.create(topic, "cleanup.policy=compact")
+            for line in (f"key=secret of {topic}", "key=kept"):
+                produce(cluster, topic, [line], "--key-separator", "=")
+            cluster.do("topic", "compact", topic, "--wait")
+            self.assertTrue(self.holders(f"secret of {topic}"))
+        cluster.do("topic", "alter", "tiered", "--set=cleanup.policy=delete", *(f"--set={one}" for one in tiered(100)))
+        await_tiered(cluster, "tiered")
+        self.assertEqual([record["value"] for record in records(cluster, "tiered")], ["kept"])
+        await_upload(cluster.json)
+        cluster.kill(1)
+
+        restored = self.start(*QUICK_CHUNKS)
+        restored.plan()
+        restored.apply("--force")
+        wait_until(lambda: [record["value"] for record in records(restored, "restored")] == ["kept"], PATIENCE,
+                   "the restored topic to be cleaned", 0.2)
+        restored.do("bucket", "erase")
+        self.assertEqual(self.holders("secret of"), [])
 
     def test_verify_names_a_deleted_and_a_flipped_chunk_and_no_reader_skips_them(self):
         cluster = self.start("object_storage.chunk_age_ms=200")

@@ -144,6 +144,8 @@ class BackupCommandsTest(CliTest):
         self.refused(5, "--force", "bucket", "take-over")
         self.assertIn("generation 1", self.table("bucket take-over", "--force"))
         self.await_backup(lambda backup: backup["state"] == "running", "the new owner to upload")
+        self.await_upload()
+        self.assertNotIn("does not own", self.table("status"))
 
     def test_a_plan_that_goes_back_is_a_rehearsal_and_erasing_the_bucket_ends_such_plans(self):
         self.start()

@@ -215,6 +215,35 @@ class RestoreTest(BucketCase):
         await_upload(restored.json)
         self.assertEqual(json.loads(restored.attempt("bucket", "verify", "-o", "json").stdout)["faults"], [])
 
+    def test_a_missing_tail_refuses_the_restore_until_it_is_skipped(self):
+        source = self.start()
+        source.create("orders")
+        for value in ("first value", "second value", "third value"):
+            produce(source, "orders", [value])
+            await_upload(source.json)
+        source.stop()
+        self.bucket.delete(*self.holders("second value"))
+
+        restored = self.start()
+        restored.plan()
+        refused = restored.attempt("cluster", "restore", "--apply", restored.plan_file, "--force")
+        self.assertRegex(refused.stderr, "is missing.*--skip-damaged")
+        restored.apply("--force", "--skip-damaged")
+        self.assertEqual(consume(restored, "orders"), ["first value"])
+
+    def test_the_greatest_timestamp_is_found_though_a_greater_one_was_trimmed_from_its_chunk(self):
+        source = self.start(*QUICK_CHUNKS)
+        source.create("events", "retention.ms=-1")
+        for timestamps in ((1, 900, 2, 3), (50, 60, 60, 4)):
+            produce(source, "events", [json.dumps({"value": "", "timestamp_ms": ms}) for ms in timestamps], "--json")
+            await_chunks(source.json)
+        source.do("topic", "trim", "events", "--partition", 0, "--before", 2)
+        await_upload(source.json)
+        restored = self.start()
+        restored.plan()
+        restored.apply("--rehearse")
+        self.assertEqual([listed_offset(one, "events", raw_kafka.MAX_TIMESTAMP) for one in (source, restored)], [5, 5])
+
 
 class RequestsTest(BucketCase):
     def test_a_trickle_into_many_partitions_takes_one_upload_a_round_and_is_restored(self):

@@ -19,6 +19,7 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
     plan_file = str(cluster.folder / "plan.json")
     for feature in cluster.features:
         feature.on_positions_kept()
+    kept_ms = now_ms()
     promised_ms = await_upload(cluster.json, positions=True)
     with cluster.consumers_stopped():
         cluster.await_progress()  # so some acknowledged records are likely in no tail yet
@@ -28,7 +29,7 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
         cluster.start()
 
         plan = cluster.json("cluster", "restore", "--save", plan_file)
-        _check_plan(plan, max(promised_ms, killed_ms - 1000 * MOST_LOST_SECONDS))
+        _check_plan(plan, max(promised_ms, killed_ms - 1000 * MOST_LOST_SECONDS), kept_ms)
         lost_seconds: float = (killed_ms - plan["complete_ms"]) / 1000
         cluster.accept_loss(killed_at - lost_seconds, tears_transactions=True)
         on_empty()
@@ -42,9 +43,11 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
     return lost_seconds
 
 
-def _check_plan(plan: Any, least_complete_ms: int) -> None:
+def _check_plan(plan: Any, least_complete_ms: int, kept_ms: int) -> None:
     missing = [f"{topic['name']}/{one['partition']} lacks {one['missing']}"
                for topic in plan["topics"] for one in topic["partitions"] if one["missing"]]
     expect_equal(missing + plan["warnings"], [], "the plan's warnings")
     if plan["complete_ms"] < least_complete_ms:
         raise AssertionError(f"the backup is complete up to {least_complete_ms - plan['complete_ms']} ms too early")
+    if plan["repeats_from_ms"] < kept_ms:
+        raise AssertionError(f"groups and queues go back {kept_ms - plan['repeats_from_ms']} ms too far")

@@ -81,8 +81,8 @@ std::string Losses(const v1::RestorePlan& plan) {
       " may be missing, and new records get their offsets again. A transaction over several "
       "partitions may be torn: committed in some, and aborted or missing in others.");
   if (plan.groups() > 0 || plan.queues() > 0) {
-    text += PlanParagraph("Groups and queues go on from where they were at " +
-                          DateText(plan.positions_ms()) + ", and repeat the work done since.");
+    text += PlanParagraph("Groups and queues may repeat the work that they did after " +
+                          DateText(plan.repeats_from_ms()) + ".");
   }
   return text;
 }

@@ -162,7 +162,7 @@ std::vector<Option> OptionsOfRestore(RestoreOptions& options) {
 constexpr const char* kRestoreShape = R"({
   "url": "string", "backup_id": "string", "source_cluster_id": "string", "generation": "integer",
   "owner_generation": "integer", "owner_wrote_ms": "integer", "until_ms": "integer", "goes_back": "boolean",
-  "complete_ms": "integer", "positions_ms": "integer", "first_term": "integer",
+  "complete_ms": "integer", "positions_ms": "integer", "repeats_from_ms": "integer", "first_term": "integer",
   "topics": [{"name": "string", "topic_id": "string", "replication_factor": "integer",
               "former_replication_factor": "integer", "compacted": "boolean", "in_trash": "boolean",
               "bytes": "integer",

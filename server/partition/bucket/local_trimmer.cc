@@ -16,6 +16,7 @@ void LocalTrimmer::OnRound() {
   const bucket::ChunkIndex& index = state.chunks().index();
   if (is_busy_ || !config.tiers || config.compacts || !config.uploads) return;
   if (index.extents.empty() || index.end_offset <= state.local_start_offset()) return;
+  if (state.ChunksHoldCleanedRecords()) return;  // they are about to be written again
   // These chunks are about to be forgotten: the bucket may not have them.
   if (!state.has_remote_records() &&
       index.extents.back().id.generation < core_.options().bucket->backup()->first_generation) {

@@ -186,7 +186,7 @@ void Restorer::Finish(std::shared_ptr<const PartitionBackup> backup, Callback<St
 void Restorer::AbortNext() {
   const OpenTransactions& transactions = core_.state().transactions();
   const OpenTransaction* open = transactions.Oldest();
-  if (open == nullptr) return ProposeEnd();
+  if (open == nullptr) return RepeatCleaning();
   OpenTransactions others = transactions;
   others.End(open->begun.producer.producer_id);
   const storage::Marker abort{.producer_id = open->begun.producer.producer_id,
@@ -196,6 +196,18 @@ void Restorer::AbortNext() {
                               .stable_offset = others.StableOffset(replica_.next_offset() + 1)};
   queued_.push_back({.record_count = 1, .payload = storage::EncodeMarker(abort)});
   AppendQueued(&Restorer::AbortNext);
+}
+
+/// The chunks may hold records that compaction had removed.
+void Restorer::RepeatCleaning() {
+  if (!core_.options().restores_locally || backup_->clean_point <= backup_->log_start_offset) {
+    return ProposeEnd();
+  }
+  replica_.Append(raft::EntryType::kCommand,
+                  EncodeCommand(CompactCommand{.clean_point = backup_->clean_point}), 0,
+                  [this, alive = std::weak_ptr<bool>(life_)](const Result<Proposed>& applied) {
+                    if (!alive.expired()) applied.ok() ? ProposeEnd() : End(applied.error());
+                  });
 }
 
 void Restorer::ProposeEnd() {

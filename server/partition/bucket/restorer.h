@@ -20,7 +20,8 @@ namespace jangada::server {
 struct PartitionBackup {
   bucket::BucketState chunks = {};  // trimmed to the log start offset
   int64_t log_start_offset = 0;
-  int64_t end_offset = 0;  // with the records of its tails
+  int64_t end_offset = 0;   // with the records of its tails
+  int64_t clean_point = 0;  // within its chunks
   std::string queues = {};
   bool ends_with_hole = false;  // the records behind its chunks were not to be uploaded
 };
@@ -60,6 +61,7 @@ class Restorer {
   void OnDownloaded(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset);
   void SkipChunk();
   void AbortNext();
+  void RepeatCleaning();
   void ProposeEnd();
   void Succeed() { End({}); }
   bucket::RemoteLogPtr Remote() const;

@@ -104,7 +104,9 @@ std::optional<TailNote> TailSource::TakeNote(int64_t erase_ms) {
     pieces_.back().offset = note.end_offset;
   }
   noted_end_ = chunks.index().end_offset;
-  const bool has_moved = std::exchange(noted_start_, start) != start;
+  note.clean_point = state_.compaction().points().clean_point;
+  const bool has_cleaned = std::exchange(noted_clean_point_, note.clean_point) != note.clean_point;
+  const bool has_moved = std::exchange(noted_start_, start) != start || has_cleaned;
   if (!has_moved && note.chunks.empty() && note.queues.empty() && note.block.empty()) {
     return std::nullopt;
   }

@@ -18,6 +18,7 @@ namespace jangada::server {
 struct TailNote {
   int64_t log_start_offset = 0;
   int64_t empty_at = 0;
+  int64_t clean_point = 0;
   std::string chunks = {};
   std::string queues = {};
   std::string block = {};
@@ -78,6 +79,7 @@ class TailSource {
   // What tails have said.
   int64_t tailed_to_ = 0;
   int64_t noted_start_ = -1;
+  int64_t noted_clean_point_ = 0;
   uint64_t noted_serial_ = 0;
   int64_t noted_end_ = 0;  // of the index
   int64_t chunks_noted_ms_ = 0;

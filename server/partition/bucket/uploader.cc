@@ -105,19 +105,12 @@ bool Uploader::is_streaming() const {
   return !chunks_.rewrite() && StableBytes() >= least && pending_bytes_ - StableBytes() < least;
 }
 
-bool Uploader::HoldsCleanedRecords() const {
-  const CleanPoints points = state_.compaction().points();
-  const bucket::ChunkIndex& index = chunks_.index();
-  return !index.extents.empty() && !state_.has_remote_records() &&
-         (points.clean_point > index.clean_point || points.delete_horizon > index.delete_horizon);
-}
-
 bool Uploader::HoldsTrimmedRecords() const {
   return chunks_.index().first_held < state_.log_start_offset();
 }
 
 bool Uploader::HasErased(int64_t date_ms) const {
-  const bool holds_deleted = HoldsCleanedRecords() || HoldsTrimmedRecords();
+  const bool holds_deleted = state_.ChunksHoldCleanedRecords() || HoldsTrimmedRecords();
   return !holds_deleted || chunks_.index().erased_ms >= date_ms;
 }
 
@@ -145,10 +138,14 @@ bool Uploader::IsChunkDue() const {
 
 bool Uploader::IsRewriteDue() const {
   const CleanPoints points = state_.compaction().points();
-  if (!HoldsCleanedRecords() || chunks_.index().end_offset < points.clean_point) return false;
+  if (!state_.ChunksHoldCleanedRecords() || chunks_.index().end_offset < points.clean_point)
+    return false;
   if (!HasCleaned(core_.replica().cleaning().mark(), points.clean_point, points.delete_horizon)) {
     return false;
   }
+  // Its chunks may now be read in place of the disks, by tiering or after a restore.
+  if (!core_.config().compacts) return true;
+  if (is_streaming()) return false;
   const int64_t log_bytes = core_.context().store.LogBytes(core_.group()).value_or(0);
   return IsErasureDue() || chunks_.index().Bytes(state_.log_start_offset()) >
                                (2 * log_bytes) + bucket_.min_chunk_bytes();
@@ -170,11 +167,11 @@ void Uploader::Work() {
     // A new leader may not have cleaned as far as the one that began.
     const storage::CleanedMark& mark = core_.replica().cleaning().mark();
     if (HasCleaned(mark, rewrite->clean_point, rewrite->delete_horizon)) UploadNext();
-  } else if (!is_streaming() && IsRewriteDue()) {
+  } else if (IsRewriteDue()) {
     Propose({.kind = BucketCommand::Kind::kBeginRewrite,
              .clean_point = state_.compaction().points().clean_point,
              .erased_ms = std::max(erase_ms_, core_.context().DateMs())});
-  } else if (HoldsTrimmedRecords() && !HoldsCleanedRecords() && IsErasureDue()) {
+  } else if (HoldsTrimmedRecords() && !state_.ChunksHoldCleanedRecords() && IsErasureDue()) {
     ReplaceFront();
   } else if (Writes() && IsChunkDue()) {
     UploadNext();

@@ -50,7 +50,6 @@ class Uploader {
 
   bool Writes() const;
   int64_t StableBytes() const;
-  bool HoldsCleanedRecords() const;
   bool HoldsTrimmedRecords() const;
   bool IsErasureDue() const;
   bool IsChunkDue() const;

@@ -101,6 +101,29 @@ TEST_F(BucketRules, AChunkThatWasReadWhileTheHorizonRoseIntoItDoesNotCount) {
   EXPECT_TRUE(Add(Next(0, 20)));
 }
 
+TEST_F(BucketRules, ReplicasThatHaveLostCommandsAgreeAgainOnceTheLeaderRepeatsItsState) {
+  BucketState behind = state_;
+  EXPECT_TRUE(Add(Next(10, 20)));
+  Apply(Kind::kTrimLocal, 20);
+  const BucketCommand repeat{.kind = Kind::kRepeat, .chunks = state_.Encode()};
+  const BucketCommand under_way = Next(20, 30);
+  EXPECT_TRUE(Add(under_way));
+  behind.Apply(under_way, log_);
+  for (BucketState* replica : {&state_, &behind}) replica->Apply(repeat, log_);
+  EXPECT_EQ(behind.Encode(), state_.Encode());
+  EXPECT_EQ(state_.index().end_offset, 20);
+  EXPECT_EQ(behind.local_start(), 20);
+  EXPECT_FALSE(Add(under_way));
+}
+
+TEST_F(BucketRules, ARepeatedStateDropsNoChunkWhoseRecordsHaveLeftTheDisks) {
+  const BucketCommand repeat{.kind = Kind::kRepeat, .chunks = state_.Encode()};
+  EXPECT_TRUE(Add(Next(10, 20)));
+  Apply(Kind::kTrimLocal, 20);
+  state_.Apply(repeat, log_);
+  EXPECT_EQ(state_.index().end_offset, 20);
+}
+
 TEST_F(BucketRules, ATrimPassesTheChunksAndCountsWhatTheyMissed) {
   const BucketCommand under_way = Next(10, 40);
   state_.Trim(25, log_.high_watermark);

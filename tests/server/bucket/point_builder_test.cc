@@ -3,8 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <vector>
+
+#include "server/backup/restore_plan.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -12,13 +15,15 @@ namespace {
 class PointOfTails : public ::testing::Test {
  protected:
   static constexpr uint64_t kGroup = 1;
-  /// A tail of the node whose id is the term. It has an empty index, and one piece.
+  /// A tail of the node whose id is the term. It has an empty index, one piece, and its date as
+  /// the state of its queues.
   struct Written {
     int64_t date_ms = 0;
     uint64_t term = 0;
     OffsetRange piece;
     int64_t needs_from_ms = date_ms;
     bool is_complete = true;
+    int64_t positions_late_ms = 0;
   };
 
   /// `tails`: the newest first.
@@ -40,12 +45,14 @@ class PointOfTails : public ::testing::Test {
     TailDirectory directory;
     directory.set_next_group(kGroup + 1);
     directory.set_needs_from_ms(tail.needs_from_ms);
+    directory.set_positions_late_ms(tail.positions_late_ms);
     WriteClaims({{GroupId(kGroup), tail.term, tail.is_complete ? tail.date_ms : 0}}, tail.date_ms,
                 &directory);
     TailDirectory::PartitionNote* note = directory.add_partitions();
     note->set_group(kGroup);
     note->set_term(tail.term);
     note->set_chunks(bucket::BucketState().Encode());
+    note->set_queues(std::to_string(tail.date_ms));
     note->mutable_piece()->set_base_offset(tail.piece.first);
     note->mutable_piece()->set_end_offset(tail.piece.end);
     return directory;
@@ -77,6 +84,35 @@ TEST_F(PointOfTails, PositionsFromBeforeTheFirstTailKeepAllTails) {
   point_.query.positions_ms = 50'000;
   Build({{100'000, 1, {10, 20}}, {60'000, 1, {0, 10}}});
   EXPECT_EQ(point_.floor_ms, 60'000);
+}
+
+TEST_F(PointOfTails, WorkIsRepeatedFromTheTailThatGivesThePositions) {
+  point_.query.positions_ms = 98'000;
+  EXPECT_EQ(Build({{100'000, 1, {10, 20}}, {95'000, 1, {0, 10}}}).backup->queues, "95000");
+  EXPECT_EQ(point_.repeats_from_ms, 95'000);
+}
+
+TEST_F(PointOfTails, PositionsThatANodeNotedAfterAPauseDoNotCountForTheTailsDate) {
+  point_.query.positions_ms = 98'000;
+  const PartitionPoint& partition =
+      Build({{.date_ms = 95'000, .term = 1, .piece = {10, 20}, .positions_late_ms = 4'000},
+             {90'000, 1, {0, 10}}});
+  EXPECT_EQ(partition.backup->queues, "90000");
+  EXPECT_EQ(point_.repeats_from_ms, 90'000);
+}
+
+TEST_F(PointOfTails, ThePlanWarnsOfPartitionsThatAreNewerThanItsImage) {
+  for (const uint64_t next_group : {kGroup, kGroup + 1}) {
+    RestorePoint point{.query = point_.query};
+    point.image.next_group = next_group;
+    PointBuilder builder(&point);
+    builder.Add({{100'000, NodeId(1), 1}, 2}, DirectoryOf({100'000, 1, {0, 10}}));
+    builder.Finish();
+    const v1::RestorePlan plan = PlanOf(point, {});
+    EXPECT_EQ(std::ranges::count_if(
+                  plan.warnings(), [](const auto& one) { return one.ends_with("partitions: 1)"); }),
+              next_group == kGroup ? 1 : 0);
+  }
 }
 
 TEST_F(PointOfTails, APartitionThatIsUploadedAgainLacksNoTail) {

@@ -1,7 +1,8 @@
-// A tiered partition on one simulated node: what its searches cost, and what retention makes of a
-// timestamp in the future.
+// A tiered partition on one simulated node: what its searches and a backlog of uploads cost, and
+// what retention makes of a timestamp in the future.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -16,6 +17,8 @@
 namespace jangada::sim {
 namespace {
 
+constexpr int64_t kUploadBytesPerSecond = 10'000;
+
 Swarm OneNodeWithABucket() {
   Swarm swarm;
   swarm.nodes = swarm.seed_nodes = swarm.shards = 1;
@@ -23,6 +26,7 @@ Swarm OneNodeWithABucket() {
   swarm.config.cluster.seed_nodes = {{NodeId(1), {"node-1", 6092}}};
   swarm.config.object_storage.interval_ms = 100;
   swarm.config.object_storage.chunk_bytes = 1'000;
+  swarm.config.object_storage.max_bytes_per_second = kUploadBytesPerSecond;
   swarm.base.retention_check_us = kSecond;
   swarm.bucket.is_on = true;
   swarm.bucket.tuning.block_bytes = 250;
@@ -111,6 +115,41 @@ TEST_F(TieredPartition, ASearchByTimeFindsNoDeletedRecordAndTakesFewRequests) {
     director_.RunFor(kSecond);  // for what it reads ahead
     EXPECT_LE(Gets() - before, 25U) << question - first_ms;
   }
+}
+
+TEST_F(TieredPartition, ABacklogIsUploadedAtItsPaceAndHoldsUpNoProducer) {
+  const auto slowest_write_us = [this] {
+    int64_t slowest_us = 0;
+    for (int i = 0; i < 100; ++i) {
+      const int64_t began_us = world_.now_us();
+      Write({NowMs()});
+      slowest_us = std::max(slowest_us, world_.now_us() - began_us);
+      director_.RunFor(30 * kMs);
+    }
+    return slowest_us;
+  };
+  const int64_t alone_us = slowest_write_us();
+  bucket_.SendAway(SimBucket::kAllClients, 3'600 * kSecond);
+  for (int i = 0; i < 500; ++i) Write(std::vector(20, NowMs()));
+  const int64_t backlog_end = OffsetAt(server::kLatestOffset);
+  int64_t uploaded = 0;
+  bucket_.SetWriteHook([&uploaded](int, const std::string& key, const Bytes* contents) {
+    if (contents != nullptr && key.find("/chunks/") != std::string::npos) {
+      uploaded += std::ssize(*contents);
+    }
+  });
+  bucket_.Mend();
+  const int64_t mended_us = world_.now_us();
+
+  EXPECT_LE(slowest_write_us(), 2 * alone_us);
+  EXPECT_GT(uploaded, kUploadBytesPerSecond);
+  EXPECT_LE(uploaded, 1.2 * kUploadBytesPerSecond * (world_.now_us() - mended_us) / kSecond);
+  bucket_.SlowDown(2 * kSecond, 3'600 * kSecond);
+  EXPECT_LE(slowest_write_us(), 2 * alone_us);
+  EXPECT_LT(OffsetAt(server::kEarliestLocalOffset), backlog_end);
+  bucket_.Mend();
+  bucket_.SetWriteHook(nullptr);
+  AwaitOffset(server::kEarliestLocalOffset, OffsetAt(server::kLatestOffset));
 }
 
 TEST_F(TieredPartition, ATimestampInTheFutureStopsNeitherTieringNorRetention) {

@@ -39,7 +39,8 @@ ClusterMetadata FormerCluster() {
 Status Restore(const ClusterMetadata& former, ClusterMetadata* metadata, bool skips = false) {
   std::vector<NodeId> nodes;
   for (const auto& [id, node] : metadata->nodes) nodes.push_back(id);
-  const RestoreState restore{.until_ms = 900, .positions_ms = 800, .skips_damaged = skips};
+  const RestoreState restore{
+      .until_ms = 900, .positions_ms = 800, .repeats_from_ms = 700, .skips_damaged = skips};
   TRY_ASSIGN(
       const BackupChange change,
       PlanBackupChange(*metadata, Candidates(*metadata, nodes),
@@ -81,7 +82,7 @@ TEST(BackupRestore, FitsASmallerClusterWhoseGroupsAndUsersCameFirst) {
   EXPECT_NE(metadata.security->FindUser("alice"), nullptr);
   const QueueBinding binding = FindQueue(metadata, "jobs")->topics.at(KeyOf(*orders));
   EXPECT_GT(binding.id, uint64_t{1} << 40U) << "no version of this cluster's metadata can equal it";
-  EXPECT_EQ(binding.start_ms, 800);
+  EXPECT_EQ(binding.start_ms, 700);
   const ClusterMetadata back =
       record::DecodeMetadata(record::EncodeMetadata(metadata).view()).value();
   EXPECT_TRUE(*back.backup == *metadata.backup);
