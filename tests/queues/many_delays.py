@@ -22,6 +22,7 @@ from tests.fixture.local_cluster import Cluster, wait_until
 JOBS = "jobs"
 HELD = 0  # its offset
 PATIENCE = 90
+NODE_MIB, QUEUE_MIB = 300, 60  # the bounds of docs/operating.md and docs/queues.md
 EXPECTED_RATE = 10_000  # jobs a second: the first date comes when the ordinary ones should be done
 
 
@@ -112,9 +113,11 @@ def main():
         wait_until(lambda: client.describe_queue(JOBS).in_flight == 0, PATIENCE, "the held job to be given back")
         if (queue := client.describe_queue(JOBS)).dead or queue.waiting != 1:
             sys.exit(f"only the held job should be left: {queue}")
+        if (most_mib := max(killer.peak_mib, peak_mib(cluster))) > NODE_MIB + QUEUE_MIB:
+            sys.exit(f"a node took {most_mib} MiB")
         print(f"{len(late)} delayed jobs through {options.kills} kills, late by: p50 {percentile(late, 0.5):.0f} ms, "
               f"p99 {percentile(late, 0.99):.0f} ms, at most {max(late):.0f} ms; "
-              f"the largest node had {max(killer.peak_mib, peak_mib(cluster))} MiB")
+              f"the largest node had {most_mib} MiB")
 
 
 if __name__ == "__main__":

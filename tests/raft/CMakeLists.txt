@@ -13,6 +13,7 @@ jangada_test(raft_rules_test SOURCES raft_rules_test.cc LIBS raft_test_cluster)
 jangada_test(raft_membership_test SOURCES raft_membership_test.cc LIBS raft_test_cluster)
 jangada_test(raft_repair_test SOURCES raft_repair_test.cc LIBS raft_test_cluster)
 jangada_test(raft_lost_vote_test SOURCES raft_lost_vote_test.cc LIBS raft_test_cluster)
+jangada_test(raft_slow_votes_test SOURCES raft_slow_votes_test.cc LIBS raft_test_cluster)
 jangada_test(raft_flow_test SOURCES raft_flow_test.cc LIBS raft_test_cluster)
 # What the library calls is checked by core_symbols_test in tests/lint.
 jangada_test(raft_purity_test SOURCES purity_test.cc)

@@ -163,7 +163,7 @@ TEST(PositionalMessages, RequestsToTheControllerRoundTrip) {
   EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKindsBeforeBackups>()),
             0x01742f29U)
       << kFrozen;
-  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKinds>()), 0xcce5e7baU) << kFrozen;
+  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKinds>()), 0x4e4da7abU) << kFrozen;
   EXPECT_EQ(ExpectRoundTrips<request::Answer>(), 0x7eadb692U) << kFrozen;
 }
 

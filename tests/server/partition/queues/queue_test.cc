@@ -119,7 +119,7 @@ TEST(Queue, AHeldAndManyDelayedRecordsHoldUpNoOtherAndNoneIsEarlyAfterARefill) {
 TEST(Queue, RecordsThatFallDueInNoOrderDoNotEachCostAReadOfTheirBatch) {
   constexpr int kBatches = 20;
   constexpr int kDelayedOfBatch = 50;
-  QueueCluster queue(WithDates(), {.cache_bytes = 0});
+  QueueCluster queue(WithDates(), {.cache_bytes = 50'000});  // for commands, and for no batch
   queue.AwaitOpen();
   const int64_t first_ms = queue.DateMs() + 60'000;
   // Every 20 ms one record falls due, of each batch in turn, for twice as long as excerpts reach.
