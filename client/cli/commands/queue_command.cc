@@ -31,7 +31,8 @@ constexpr const char* kBacklogHelp =
     "often. OLDEST-SECONDS: the age of the oldest that waits or is in flight. Shown only if there "
     "are any: DYING, whose dead letters are not written yet; LOST, deleted from the topic before "
     "they were finished; HINDRANCE: full (too many are unfinished), dead-letters (they cannot be "
-    "written) or damaged. If a partition does not answer, it prints the rest and exits with 4.";
+    "written), damaged, or bucket (records cannot be read from it). If a partition does not "
+    "answer, it prints the rest and exits with 4.";
 
 // ---- create and alter ----
 
