@@ -31,24 +31,24 @@ class SyncBudget {
   size_t batch_bytes() const { return batch_bytes_; }
 
   /// Whether a sync of small writes alone saves them more time than it costs the large ones.
-  bool SmallSyncsPay() const { return large_sync_us_ == 0 || large_sync_us_ > 2 * small_sync_us_; }
+  bool SmallSyncsPay() const { return large_sync_.us == 0 || large_sync_.us > 2 * small_sync_.us; }
 
   void OnSmallAppend(int64_t now_us) { limited_until_us_ = now_us + kExpectUs; }
 
   void OnSync(size_t bytes, int64_t took_us) {
     if (took_us <= 0) return;
     if (bytes >= batch_bytes_ / 2) {
-      const int64_t allowed_us = std::max(kBatchUs, kSlowdown * small_sync_us_);
+      const int64_t allowed_us = std::max(kBatchUs, kSlowdown * small_sync_.us);
       const size_t in_time = bytes * static_cast<size_t>(allowed_us) / static_cast<size_t>(took_us);
       const size_t step = batch_bytes_ / kStepDivisor;
       batch_bytes_ = std::clamp(in_time > batch_bytes_ ? batch_bytes_ + step : batch_bytes_ - step,
                                 kMinBatchBytes, kMaxBatchBytes);
     }
     const bool is_small = bytes <= min_bytes_ / 4;
-    FollowMedian(took_us, is_small ? &small_sync_us_ : &large_sync_us_);
+    (is_small ? small_sync_ : large_sync_).Follow(took_us);
     if (!is_small && bytes >= bytes_ / 2 && bytes <= 2 * bytes_) {
       const size_t step = bytes_ / kStepDivisor;
-      const bool was_quick = took_us < std::max(kQuickUs, kSlowdown * small_sync_us_);
+      const bool was_quick = took_us < std::max(kQuickUs, kSlowdown * small_sync_.us);
       bytes_ = std::clamp(was_quick ? bytes_ + step : bytes_ - step, min_bytes_, kMaxBytes);
     }
   }
@@ -60,19 +60,25 @@ class SyncBudget {
   static constexpr int kStepDivisor = 8;
   static constexpr int64_t kFarFactor = 16;
 
-  /// Steps of a fixed ratio find the median, which a stall of the disk hardly moves. A disk that
-  /// has turned slow is followed in larger steps.
-  static void FollowMedian(int64_t took_us, int64_t* median_us) {
-    const bool is_far = took_us > kFarFactor * *median_us;
-    const int64_t step = (is_far ? *median_us : *median_us / kStepDivisor) + 1;
-    *median_us += *median_us == 0 ? took_us : took_us > *median_us ? step : -step;
-  }
+  /// Steps of a fixed ratio find the median, which one stall of the disk hardly moves. A disk that
+  /// stays slow is followed in larger steps.
+  struct Median {
+    int64_t us = 0;
+    bool was_far = false;
+
+    void Follow(int64_t took_us) {
+      const bool is_far = us > 0 && took_us > kFarFactor * us;
+      const int64_t step = (is_far && was_far ? us : us / kStepDivisor) + 1;
+      us += us == 0 ? took_us : took_us > us ? step : -step;
+      was_far = is_far;
+    }
+  };
 
   const size_t min_bytes_;
   size_t bytes_;
   size_t batch_bytes_ = kMinBatchBytes;
-  int64_t small_sync_us_ = 0;
-  int64_t large_sync_us_ = 0;
+  Median small_sync_;
+  Median large_sync_;
   int64_t limited_until_us_ = 0;
 };
 
