@@ -258,8 +258,13 @@ void LocalBackup::Erase(Callback<Result<v1::EraseBackupResponse>> done) {
       return answer(Error{ErrorCode::kFailedPrecondition,
                           "this cluster does not own its backup; erase at the cluster that does"});
     }
+    const std::optional<int64_t> now_ms = parts_->context.date.AgreedNowMs(parts_->context.home);
+    if (!now_ms) {
+      return answer(Error{ErrorCode::kUnavailable,
+                          "this node has not compared its clock with most others yet; try again"});
+    }
     v1::EraseBackupResponse response;
-    response.set_erase_ms(parts_->context.NowMs());
+    response.set_erase_ms(*now_ms);
     parts_->context.Submit(
         {.kind = BackupChange::Kind::kErase, .state = {.erase_ms = response.erase_ms()}},
         [response, answer = std::move(answer)](const Status& ordered) mutable {

@@ -98,19 +98,16 @@ void PointBuilder::DropReplacedLeaders(const std::vector<Claim>& claims, int64_t
   bool has_dropped = false;
   for (const Claim& claim : claims) {
     const auto found = groups_.find(claim.group);
-    if (found == groups_.end() || claim.term <= found->second.max_term) continue;
+    if (found == groups_.end()) continue;
     Group& group = found->second;
-    if (group.max_term > 0) {
-      if (group.max_term_ms - date_ms > kReplacedLeaderMs) continue;
-      if (!IsOpen(group)) ++open_;
-      group = {.is_partition = group.is_partition};
-      if (!IsOpen(group)) --open_;
-      point_.offsets.erase(claim.group);
-      later_offsets_.erase(claim.group);
-      has_dropped = true;
-    }
-    group.max_term = claim.term;
-    group.max_term_ms = date_ms;
+    if (group.term == 0 || claim.term <= group.term) continue;
+    if (group.term_ms - date_ms > kReplacedLeaderMs) continue;
+    if (!IsOpen(group)) ++open_;
+    group = {.is_partition = group.is_partition};
+    if (!IsOpen(group)) --open_;
+    point_.offsets.erase(claim.group);
+    later_offsets_.erase(claim.group);
+    has_dropped = true;
   }
   if (!has_dropped) return;
   point_.floor_ms = point_.erased_ms = kNever;
@@ -131,14 +128,16 @@ void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirec
   Group& group = found->second;
   const bool was_open = IsOpen(group);
   bool is_used = group.term == 0;
-  if (group.term == 0) group.term = claim.term;
   if (!group.is_chosen || is_used) {
     Notes& notes = group.notes[claim.term];
     if (claim.complete_ms > 0) {
       // A leader that was complete and is no more has dropped its index.
       group.complete_ms = notes.was_incomplete ? 0 : claim.complete_ms;
-      group.term = claim.term;
       group.is_chosen = is_used = true;
+    }
+    if (is_used) {
+      group.term = claim.term;
+      group.term_ms = date_ms;
     }
     notes.was_incomplete = claim.complete_ms == 0;
     if (!group.is_partition) group.notes.clear();

@@ -51,6 +51,7 @@ class PointBuilder {
   struct Group {
     bool is_partition = true;
     uint64_t term = 0;          // the chosen one; until is_chosen, the newest
+    int64_t term_ms = 0;        // the date of the tail that gave it
     bool is_chosen = false;     // or the group did not exist yet
     bool has_position = false;  // a tail up to positions_ms has named it, or likewise
     int64_t position_ms = std::numeric_limits<int64_t>::max();  // the date of that tail
@@ -60,8 +61,6 @@ class PointBuilder {
     std::string later_queues = {};  // the oldest state behind positions_ms
     bool has_all_offsets = false;
     bool is_older_than_tails = true;
-    uint64_t max_term = 0;
-    int64_t max_term_ms = 0;  // the date of the newest tail with that term
     // The least of the tails that it uses.
     int64_t floor_ms = std::numeric_limits<int64_t>::max();
     int64_t erased_ms = std::numeric_limits<int64_t>::max();

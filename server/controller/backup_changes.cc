@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "server/cluster/cluster_clock.h"
 #include "server/cluster/queue_set.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/cluster_changes.h"
@@ -131,6 +132,12 @@ Result<BackupState> Changed(const BackupChange& change, ClusterMetadata* metadat
   if (change.kind == Kind::kRestored && state.restore) {
     state.restore->has_offsets = state.restore->is_done = true;
   }
+  // Most clocks were ahead at the last order: its date would outlast this one.
+  if (change.kind == Kind::kErase &&
+      state.erase_ms > change.state.erase_ms + ClusterClock::kFarMs) {
+    state.erase_ms = state.erased_ms = 0;
+  }
+  if (change.kind == Kind::kErased && change.state.erased_ms > state.erase_ms) return state;
   state.erase_ms = std::max(state.erase_ms, change.state.erase_ms);
   state.erased_ms = std::max(state.erased_ms, change.state.erased_ms);
   return state;

@@ -55,9 +55,9 @@ void Uploader::OnBatchApplied(size_t bytes) {
 void Uploader::OnRound(const BackupState& backup) {
   is_paused_ = false;
   first_generation_ = backup.first_generation;
+  const int64_t erase_ms = IsInTheFuture(backup.erase_ms) ? 0 : backup.erase_ms;
   // Tails hold records too, and go once chunks have taken those.
-  if (std::exchange(erase_ms_, backup.erase_ms) != backup.erase_ms &&
-      backup.erased_ms < backup.erase_ms) {
+  if (std::exchange(erase_ms_, erase_ms) != erase_ms && backup.erased_ms < erase_ms) {
     wanted_offset_ = state_.high_watermark();
   }
   if (chunks_.index().end_offset >= state_.high_watermark()) pending_bytes_ = 0;
@@ -111,7 +111,13 @@ bool Uploader::HoldsTrimmedRecords() const {
 
 bool Uploader::HasErased(int64_t date_ms) const {
   const bool holds_deleted = state_.ChunksHoldCleanedRecords() || HoldsTrimmedRecords();
-  return !holds_deleted || chunks_.index().erased_ms >= date_ms;
+  const int64_t erased_ms = chunks_.index().erased_ms;
+  return !holds_deleted || (erased_ms >= date_ms && !IsInTheFuture(erased_ms));
+}
+
+/// A wrong clock gave such a date. Believing it would put off every erasure until then.
+bool Uploader::IsInTheFuture(int64_t date_ms) const {
+  return date_ms > core_.context().DateMs() + ClusterClock::kFarMs;
 }
 
 /// Half of the bound is left for tails and for delete_delay_ms.

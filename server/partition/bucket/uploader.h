@@ -51,6 +51,7 @@ class Uploader {
   bool Writes() const;
   int64_t StableBytes() const;
   bool HoldsTrimmedRecords() const;
+  bool IsInTheFuture(int64_t date_ms) const;
   bool IsErasureDue() const;
   bool IsChunkDue() const;
   bool IsRewriteDue() const;

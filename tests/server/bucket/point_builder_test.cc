@@ -76,6 +76,15 @@ TEST_F(PointOfTails, ASuccessorIsFoundBehindATailThatNeedsNoOther) {
   EXPECT_EQ(Build({{100'000, 1, {0, 10}}, {96'000, 2, {0, 30}}}).term, 2U);
 }
 
+TEST_F(PointOfTails, AReplacedLeaderIsFoundBehindOneThatIsNotCompleteYet) {
+  const PartitionPoint& partition =
+      Build({{.date_ms = 102'000, .term = 3, .piece = {30, 40}, .is_complete = false},
+             {.date_ms = 100'000, .term = 1, .piece = {5, 10}, .needs_from_ms = 90'000},
+             {.date_ms = 99'000, .term = 2, .piece = {0, 30}}});
+  EXPECT_EQ(partition.term, 2U);
+  EXPECT_TRUE(point_.reaches_floor);
+}
+
 TEST_F(PointOfTails, ALaterTermFromLongBeforeDoesNotCount) {
   EXPECT_EQ(Build({{900'000, 1, {0, 10}, /*needs_from_ms=*/1}, {100'000, 2, {0, 30}}}).term, 1U);
 }

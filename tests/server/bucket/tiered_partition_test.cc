@@ -1,5 +1,5 @@
 // A tiered partition on one simulated node: what its searches and a backlog of uploads cost, and
-// what retention makes of a timestamp in the future.
+// what retention and erasure make of dates in the future.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -58,9 +58,9 @@ class TieredPartition : public ::testing::Test, public Judge {
     return director_.Insist(question).value();
   }
   int64_t NowMs() const { return NodeClock::kEpochMs + (world_.now_us() / kMs); }
-  void Write(const std::vector<int64_t>& timestamps_ms) {
+  void Write(const std::vector<int64_t>& timestamps_ms, const std::string& value = "value") {
     storage::BatchBuilder builder;
-    for (const int64_t ms : timestamps_ms) builder.Add({.timestamp_ms = ms, .value = "value"});
+    for (const int64_t ms : timestamps_ms) builder.Add({.timestamp_ms = ms, .value = value});
     const server::ProduceRequest request{.where = where_, .batch = builder.Build().value()};
     Call<server::ProduceResult>(
         [&](auto& node, auto reply) { node.broker().Produce(request, std::move(reply)); });
@@ -75,10 +75,25 @@ class TieredPartition : public ::testing::Test, public Judge {
     (void)director_.Await([&] { return OffsetAt(which) == offset ? "" : "not yet"; });
     ASSERT_EQ(OffsetAt(which), offset);
   }
-  uint64_t Gets() {
-    const auto backup = Call<v1::DescribeBackupResponse>(
+  v1::DescribeBackupResponse Backup() {
+    return Call<v1::DescribeBackupResponse>(
         [](auto& node, auto reply) { node.services().backup().Describe(std::move(reply)); });
-    return backup.nodes(0).requests().gets();
+  }
+  uint64_t Gets() { return Backup().nodes(0).requests().gets(); }
+  bool BucketHolds(const std::string& text) {
+    return std::ranges::any_of(bucket_.objects(), [&text](const auto& object) {
+      return object.second.view().find(text) != std::string::npos;
+    });
+  }
+  /// Deletes the records before the offset, also from the bucket.
+  void Erase(int64_t offset) {
+    Call<int64_t>([&](auto& node, auto reply) {
+      node.broker().DeleteRecords(where_, offset, std::move(reply));
+    });
+    const auto order = Call<v1::EraseBackupResponse>(
+        [](auto& node, auto reply) { node.services().backup().Erase(std::move(reply)); });
+    const auto why_not = [&] { return Backup().erased_ms() >= order.erase_ms() ? "" : "not yet"; };
+    ASSERT_TRUE(director_.Await(why_not).ok());
   }
 
   const server::TopicPartition where_{"archive", 0};
@@ -164,6 +179,20 @@ TEST_F(TieredPartition, ATimestampInTheFutureStopsNeitherTieringNorRetention) {
 
   cluster_.node(NodeId(1)).clock().Synchronize(/*ahead_ms=*/3'700'000);
   AwaitOffset(server::kEarliestOffset, 4);
+}
+
+TEST_F(TieredPartition, AnErasureByAClockThatWasAheadPutsOffNoLaterOne) {
+  for (const char* value : {"first", "second", "third"}) Write({NowMs()}, value);
+  AwaitOffset(server::kEarliestLocalOffset, 3);
+  cluster_.node(NodeId(1)).clock().Synchronize(/*ahead_ms=*/1'800'000);
+  Erase(1);
+  EXPECT_FALSE(BucketHolds("first"));
+  EXPECT_TRUE(BucketHolds("second"));
+
+  cluster_.node(NodeId(1)).clock().Synchronize(/*ahead_ms=*/0);
+  Erase(2);
+  EXPECT_FALSE(BucketHolds("second"));
+  EXPECT_TRUE(BucketHolds("third"));
 }
 
 }  // namespace
