@@ -10,12 +10,20 @@ import pathlib
 import sys
 import xml.etree.ElementTree as ElementTree
 
+LAST_LINES = 15
+
 
 def read_ctest(path):
     """ctest's entries: name -> "run", "fail", or "notrun"."""
     if not path.exists():
         return {}
     return {case.get("name"): case.get("status") for case in ElementTree.parse(path).iter("testcase")}
+
+
+def last_words(path, name):
+    """The end of what a program printed, for logs that are shown only in part."""
+    output = ElementTree.parse(path).findtext(f"testcase[@name={name!r}]/system-out") or ""
+    return [line for line in output.splitlines() if line.strip() and "/unittest/" not in line][-LAST_LINES:]
 
 
 def read_gtest(path):
@@ -72,7 +80,7 @@ def main():
     allowed = read_allowed(options.allowed_skips)
     strict = os.environ.get("CI") == "true"
     for name in failed:
-        print(f"failed: {name}")
+        print(f"failed: {name}", *last_words(options.results / "ctest.xml", name), sep="\n  ")
     for name, reason in skipped:
         known = any(line in reason for line in allowed)
         print(f"skipped: {name}: {reason.splitlines()[-1] if reason else 'no reason given'}"

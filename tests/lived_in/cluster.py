@@ -13,6 +13,7 @@ import pathlib
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Self, TypeVar
 
+from tests.fixture.abandon import collect_garbage_aside
 from tests.fixture.closed_cluster import CLOSED, ClosedCluster, Identity
 from tests.fixture.identity_provider import IdentityProvider
 from tests.fixture.local_cluster import BIN, wait_until
@@ -46,6 +47,7 @@ class LivedInCluster(ClosedCluster):
         self.features = [feature(self) for feature in all_features()]
 
     def __enter__(self) -> Self:
+        collect_garbage_aside()
         self.provider.__enter__()
         super().__enter__()
         try:
@@ -176,9 +178,9 @@ class LivedInCluster(ClosedCluster):
         for thread in self.consumers:
             thread.start()
 
-    def accept_loss(self, since: float, tears_transactions: bool = False) -> None:
+    def accept_loss(self, since: float, tears_transactions: bool = False, marker_seconds: float = 0) -> None:
         """What was acknowledged from `since` (time.monotonic) until now may be gone. The cluster must be down."""
-        self.history.accept_loss(since, tears_transactions)
+        self.history.accept_loss(since, tears_transactions, marker_seconds)
         for feature in self.features:
             feature.on_records_lost()
 

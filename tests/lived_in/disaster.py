@@ -10,6 +10,7 @@ from tests.lived_in.cluster import LivedInCluster
 from tests.lived_in.feature import expect_equal, expect_no_findings
 
 MOST_LOST_SECONDS = 30
+MARKER_SECONDS = 2  # from the answer to a commit until its partitions have their markers, on busy cores
 REFUSAL = re.compile("authorization|authentication", re.IGNORECASE)
 
 
@@ -29,9 +30,9 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
         cluster.start()
 
         plan = cluster.json("cluster", "restore", "--save", plan_file)
-        _check_plan(plan, max(promised_ms, killed_ms - 1000 * MOST_LOST_SECONDS), kept_ms)
+        _check_plan(plan, max(promised_ms, killed_ms - 1000 * (MOST_LOST_SECONDS - MARKER_SECONDS)), kept_ms)
         lost_seconds: float = (killed_ms - plan["complete_ms"]) / 1000
-        cluster.accept_loss(killed_at - lost_seconds, tears_transactions=True)
+        cluster.accept_loss(killed_at - lost_seconds, tears_transactions=True, marker_seconds=MARKER_SECONDS)
         on_empty()
         cluster.do("cluster", "restore", "--apply", plan_file, "--force")  # the owner wrote within the last minute
         cluster.await_caught_up()

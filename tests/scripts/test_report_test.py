@@ -36,6 +36,7 @@ class TestReportTest(unittest.TestCase):
             environment["CI"] = "true"
         result = subprocess.run([sys.executable, REPORT, "--results", self.results, "--allowed-skips",
                                  self.results / "allowed.txt"], env=environment, capture_output=True, text=True)
+        self.printed = result.stdout
         return result.returncode, (result.stdout.splitlines() or [""])[-1]
 
     def test_counts_single_tests_and_programs_without_a_report(self):
@@ -52,6 +53,13 @@ class TestReportTest(unittest.TestCase):
         self.program("two_test", "fail", text="<testsui")
         self.program("three_test", "fail", GOOD)
         self.assertEqual(self.report(), (1, "1 passed, 3 failed"))
+
+    def test_a_failed_program_is_named_with_its_last_lines(self):
+        self.entries = '<testcase name="one_test" status="fail"><system-out>%s</system-out></testcase>' % (
+            "early\n" + "later\n" * 100 + "last\n")
+        self.report()
+        self.assertIn("  later\n  last\n", self.printed)
+        self.assertNotIn("early", self.printed)
 
     def test_program_that_did_not_run_fails_under_ci(self):
         self.program("one_test", "run", GOOD)

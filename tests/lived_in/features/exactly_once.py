@@ -6,7 +6,7 @@ import functools
 
 import confluent_kafka
 
-from tests.fixture.abandon import call_or_abandon
+from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE, ClientThread
 from tests.lived_in.connection import Connection
@@ -76,6 +76,7 @@ class Invoicer:
         """Each step ends its transaction."""
 
     def close(self) -> None:
+        call_or_abandon(lambda: delattr(self, "_producer"), CLOSE_SECONDS)
         self._consumer.close()
 
 
