@@ -73,6 +73,7 @@ BucketWalk::BucketWalk(const Context& context, Order order,
   for (const RestorePoint::Fault& fault : order_.newest->faults) {
     AddFault(fault.key, fault.what, nullptr);
   }
+  if (order_.fault) AddFault(order_.fault->key, order_.fault->what, nullptr);
 }
 
 Callback<Status> BucketWalk::OrFail(Then then) {

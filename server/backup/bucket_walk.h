@@ -29,6 +29,8 @@ class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
     /// Tails and images with dates in the future are deleted: most clocks were wrong, and they
     /// would pass for the newest ones when that date comes.
     bool deletes_future = false;
+    /// The caller has found it, beside those of `newest`.
+    std::optional<RestorePoint::Fault> fault = {};
   };
 
   /// It keeps `progress` up to date, but for its dates and its error.

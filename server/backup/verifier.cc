@@ -28,9 +28,10 @@ void Verifier::Check(const Uuid& backup, uint32_t last_generation, bool reads_re
   const int64_t until_ms = context_.NowMs() + ClusterClock::kFarMs;
   const auto on_point = [this, reads_records](const Result<PointPtr>& point) {
     if (!point.ok()) return End(point.error());
-    CheckImage(**point);
-    BucketWalk::Run(context_, {.newest = *point, .reads_records = reads_records}, progress_,
-                    [this](const Status& walked) { End(walked); });
+    BucketWalk::Run(
+        context_,
+        {.newest = *point, .reads_records = reads_records, .fault = FindLostImage(**point)},
+        progress_, [this](const Status& walked) { End(walked); });
   };
   FindRestorable(context_, backup, last_generation, until_ms,
                  [=, this](const Result<uint32_t>& generation) {
@@ -40,16 +41,14 @@ void Verifier::Check(const Uuid& backup, uint32_t last_generation, bool reads_re
 }
 
 /// An image follows a new topic within a round, unless uploads fail.
-void Verifier::CheckImage(const RestorePoint& point) {
+std::optional<RestorePoint::Fault> Verifier::FindLostImage(const RestorePoint& point) const {
   constexpr int64_t kLeastPatienceMs = 20'000;
   const int64_t patience_ms = std::max(kLeastPatienceMs, 4 * context_.bucket.config().interval_ms);
   if (point.unlisted_groups.empty() || point.newest_ms - point.unlisted_since_ms < patience_ms) {
-    return;
+    return std::nullopt;
   }
-  progress_->set_fault_count(progress_->fault_count() + 1);
-  v1::Verification::Fault* fault = progress_->add_faults();
-  fault->set_key(bucket::ImagesFolder(point.query.backup, point.query.generation));
-  fault->set_what("lacks the image with the newest topics");
+  return RestorePoint::Fault{bucket::ImagesFolder(point.query.backup, point.query.generation),
+                             "lacks the image with the newest topics"};
 }
 
 void Verifier::End(const Status& status) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "jangada/v1/backup.pb.h"
 #include "server/backup/context.h"
@@ -19,7 +20,7 @@ class Verifier {
 
  private:
   void Check(const Uuid& backup, uint32_t last_generation, bool reads_records);
-  void CheckImage(const RestorePoint& point);
+  std::optional<RestorePoint::Fault> FindLostImage(const RestorePoint& point) const;
   void End(const Status& status);
 
   const Context& context_;

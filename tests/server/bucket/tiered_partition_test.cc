@@ -1,5 +1,5 @@
-// A tiered partition on one simulated node: what its searches and a backlog of uploads cost, and
-// what retention and erasure make of dates in the future.
+// A tiered partition on one simulated node: what its searches and a backlog of uploads cost,
+// what retention and erasure make of dates in the future, and what a verification finds.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -84,6 +84,19 @@ class TieredPartition : public ::testing::Test, public Judge {
     return std::ranges::any_of(bucket_.objects(), [&text](const auto& object) {
       return object.second.view().find(text) != std::string::npos;
     });
+  }
+  v1::Verification Verify() {
+    v1::VerifyBackupRequest request;
+    request.set_start(true);
+    const auto ask = [&] {
+      return Call<v1::Verification>([&](auto& node, auto reply) {
+        node.services().backup().Verify(request, std::move(reply));
+      });
+    };
+    ask();
+    request.set_start(false);
+    EXPECT_TRUE(director_.Await([&] { return ask().ended_ms() > 0 ? "" : "not yet"; }).ok());
+    return ask();
   }
   /// Deletes the records before the offset, also from the bucket.
   void Erase(int64_t offset) {
@@ -193,6 +206,24 @@ TEST_F(TieredPartition, AnErasureByAClockThatWasAheadPutsOffNoLaterOne) {
   Erase(2);
   EXPECT_FALSE(BucketHolds("second"));
   EXPECT_TRUE(BucketHolds("third"));
+}
+
+TEST_F(TieredPartition, AVerificationFindsThatTheNewestImageIsLost) {
+  director_.RunFor(kSecond);
+  server::CreateTopic request;
+  request.name = "younger";
+  request.partitions = request.replication_factor = 1;
+  Call<Uuid>([&](auto& node, auto reply) { node.broker().CreateTopic(request, std::move(reply)); });
+  director_.RunFor(30 * kSecond);
+  EXPECT_EQ(Verify().fault_count(), 0);
+
+  std::erase_if(bucket_.objects(), [](const auto& object) {
+    return object.first.find("/images/") != std::string::npos &&
+           object.second.view().find("younger") != std::string::npos;
+  });
+  const v1::Verification verified = Verify();
+  ASSERT_EQ(verified.faults_size(), 1);
+  EXPECT_EQ(verified.faults(0).what(), "lacks the image with the newest topics");
 }
 
 }  // namespace
