@@ -137,6 +137,7 @@ Result<BackupState> Changed(const BackupChange& change, ClusterMetadata* metadat
       state.erase_ms > change.state.erase_ms + ClusterClock::kFarMs) {
     state.erase_ms = state.erased_ms = 0;
   }
+  // A sweep for that replaced order may still end.
   if (change.kind == Kind::kErased && change.state.erased_ms > state.erase_ms) return state;
   state.erase_ms = std::max(state.erase_ms, change.state.erase_ms);
   state.erased_ms = std::max(state.erased_ms, change.state.erased_ms);
