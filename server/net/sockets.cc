@@ -138,6 +138,14 @@ void SetOption(int fd, int level, int name, int value) {
   setsockopt(fd, level, name, &value, sizeof value);
 }
 
+void AcknowledgeNow(int fd) { SetOption(fd, IPPROTO_TCP, TCP_QUICKACK, 1); }
+
+size_t LargestSegmentOf(int fd) {
+  tcp_info info{};
+  socklen_t length = sizeof info;
+  return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &length) == 0 ? info.tcpi_advmss : UINT16_MAX;
+}
+
 void AskWhoIsSilent(int fd) {
   // Half of the time it may be silent; then several questions, for one may meet a short outage.
   constexpr int kQuestions = 5;

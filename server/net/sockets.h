@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -39,6 +40,12 @@ Result<Listening> ListenOn(const std::string& host, uint16_t port);
 ino_t SocketOf(int fd);
 
 void SetOption(int fd, int level, int name, int value);
+
+/// Sends TCP's acknowledgement of what was read. Linux would hold it back for up to 40 ms, in the
+/// hope of a reply that can carry it.
+void AcknowledgeNow(int fd);
+/// The most bytes that the far end may send in one TCP segment.
+size_t LargestSegmentOf(int fd);
 
 /// A far end that has vanished (its machine lost power, or the network between) and what the system
 /// holds for it are given up after so long, and not after a quarter of an hour.

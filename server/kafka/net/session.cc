@@ -265,7 +265,11 @@ void Session::ReadAvailable() {
     // next one would leave its connection in the middle of a frame for ever, never to pause.
     const bool full = cutter_.in_frame() && request_bytes_->full();
     const bool more = tls_ != nullptr ? ReadRecords(full) : ReadPlaintext(full);
-    if (!more || closed_ || tls_end_ || cutter_.has_whole() || MutedUs() > 0) return;
+    if (closed_ || tls_end_) return;
+    // librdkafka before 2.10 leaves Nagle's algorithm on, and with TLS writes a request in pieces.
+    // It sends the rest only once the first piece is acknowledged.
+    if (!more && cutter_.in_frame()) AcknowledgeNow(socket_.native_handle());
+    if (!more || cutter_.has_whole() || MutedUs() > 0) return;
     if (MustPause()) return;
   }
 }

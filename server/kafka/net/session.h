@@ -164,6 +164,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::shared_ptr<TlsStream> tls_;      // null: plaintext, or the handshake is not complete
   std::optional<std::string> tls_end_;  // why the stream ends behind the frames that are cut
   size_t low_watermark_ = 1;            // SO_RCVLOWAT
+  size_t segment_bytes_ = 0;            // the most of one TCP segment; known with tls_
   FrameCutter cutter_;
   BudgetShare frame_share_;  // of the frame under way
   RequestOrder request_order_;

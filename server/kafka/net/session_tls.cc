@@ -11,6 +11,7 @@
 #include "server/kafka/net/session.h"
 #include "server/kafka/net/session_group.h"
 #include "server/kafka/net/tls_stream.h"
+#include "server/net/sockets.h"
 #include "server/net/tls_context.h"
 #include "server/security/worker_pool.h"
 
@@ -132,6 +133,7 @@ void Session::SubmitStep(const std::shared_ptr<Handshake>& handshake) {
 
 void Session::OnHandshake(const Handshake& handshake) {
   tls_ = handshake.stream;
+  segment_bytes_ = LargestSegmentOf(socket_.native_handle());
   connection_->OnTls();
   if (const auto certificate = group_.options().tls->CertificateOf(tls_->ssl())) {
     connection_->OnCertificate(certificate->subject, certificate->is_node,
@@ -179,9 +181,12 @@ void Session::Decrypt() {
 /// Clients send a large request record by record, and waking for each costs as much as decrypting
 /// it. So the socket counts as readable only once it has much of what must still come.
 void Session::SetLowWatermark() {
-  const size_t missing = cutter_.missing();  // tls_ may hold up to a record of these
-  const bool large = missing >= 3 * TlsStream::kRecordBytes;
-  const size_t bytes = large ? std::min(missing - TlsStream::kRecordBytes, kChunkBytes) : 1;
+  // Of what the frame lacks, tls_ may hold a record. And a client with Nagle's algorithm holds back
+  // up to a segment until this session has read.
+  const size_t held = TlsStream::kRecordBytes + segment_bytes_;
+  const size_t missing = cutter_.missing();
+  const bool large = missing >= held + TlsStream::kRecordBytes;
+  const size_t bytes = large ? std::min(missing - held, kChunkBytes) : 1;
   if (closed_ || std::exchange(low_watermark_, bytes) == bytes) return;
   error_code ignored;
   socket_.set_option(tcp::socket::receive_low_watermark(static_cast<int>(bytes)), ignored);
