@@ -4,6 +4,7 @@ import base64
 import concurrent.futures
 import contextlib
 import dataclasses
+import functools
 import hashlib
 import hmac
 import itertools
@@ -13,12 +14,15 @@ import socket
 import ssl
 import struct
 import subprocess
+import time
 import unittest
 
 from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
 from tests.fixture.local_cluster import Cluster, wait_until
 
 PATIENCE = 60
+DELAYED_ACK_SECONDS = 0.04  # Linux delays an acknowledgement by at least so long
+PRODUCE = 0
 METADATA, FIND_COORDINATOR, SASL_HANDSHAKE, API_VERSIONS, CREATE_TOPICS, DESCRIBE_ACLS = 3, 10, 17, 18, 19, 29
 ELECT_LEADERS = 43
 NO_TOPICS = struct.pack(">i", 0)
@@ -182,6 +186,24 @@ class ListenersTest(unittest.TestCase):
             self.assertEqual(answers, expected)
             connection.sendall(b"\x17\x03\x03\x00\x20" + bytes(32))  # a damaged record ends the connection
             self.assertLess(len(receive(connection, 100)), 100)
+
+    def test_a_request_in_pieces_waits_for_no_delayed_acknowledgement(self) -> None:
+        """The sockets keep Nagle's algorithm, as those of librdkafka before 2.10 do."""
+        def never_waits(connection: socket.socket, frame: bytes) -> bool:
+            for _ in range(20):
+                began = time.monotonic()
+                connection.sendall(frame[:40])
+                self.assertIn(b"absent", exchange(connection, frame[40:]))
+                if time.monotonic() - began > 0.9 * DELAYED_ACK_SECONDS:
+                    return False
+            return True
+
+        for tls, size in itertools.product((None, self.alice.ssl_context()), (200, 100_000, 140_000)):
+            partitions = text("absent") + struct.pack(">ii", 1, 0) + framed(bytes(size))
+            frame = request(PRODUCE, 3, struct.pack(">hhii", -1, 1, 1000, 1) + partitions)
+            # A busy machine makes a series late by chance, the delayed acknowledgement every one.
+            wait_until(functools.partial(never_waits, self.connect(tls=tls), frame), PATIENCE,
+                       f"a series of requests of {size} bytes without a delay")
 
     def test_an_election_of_all_partitions_names_only_visible_topics(self) -> None:
         operator = self.cluster.certified("operator")
