@@ -35,7 +35,7 @@ class RecordMatcher {
     const int64_t first_index = SequenceDistance(header_.base_sequence, stored.base_sequence);
     storage::RecordWalker walker(records, stored);
     while (!result_.differs) {
-      TRY_ASSIGN(const std::optional<storage::RecordView> record, walker.Next());
+      TRY_ASSIGN(const storage::RecordView* record, walker.Next());
       if (!record || first_index + record->offset_delta >= header_.record_count) break;
       if (original.base_offset + record->offset_delta < log_start_offset) continue;
       TRY(MatchRecord(first_index + record->offset_delta, *record));
@@ -50,7 +50,7 @@ class RecordMatcher {
   /// `index`: of the record in the repeated batch that has the sequence number of `stored`.
   Status MatchRecord(int64_t index, const storage::RecordView& stored) {
     while (next_index_ <= index) {
-      TRY_ASSIGN(const std::optional<storage::RecordView> record, walker_.Next());
+      TRY_ASSIGN(const storage::RecordView* record, walker_.Next());
       if (next_index_++ < index) continue;
       result_.differs = !record || !HaveEqualContent(*record, stored);
       if (!result_.differs) ++result_.equal_records;

@@ -27,7 +27,7 @@ Status ScanBatch(const raft::Entry& entry, const BatchHeader& header, int64_t cl
   TRY_ASSIGN(const std::string_view records, UnpackStored(entry.payload.view(), header, &buffer));
   RecordWalker walker(records, header);
   while (true) {
-    TRY_ASSIGN(const std::optional<RecordView> record, walker.Next());
+    TRY_ASSIGN(const RecordView* record, walker.Next());
     if (!record) return {};
     const int64_t offset = entry.base_offset + record->offset_delta;
     if (offset >= clean_point) return {};

@@ -41,7 +41,7 @@ Result<std::optional<Bytes>> BlankFirstRecords(std::string_view batch, int32_t c
   std::string_view rest = plain;
   bool changes = false;
   while (true) {
-    TRY_ASSIGN(const std::optional<RecordView> record, walker.Next());
+    TRY_ASSIGN(const RecordView* record, walker.Next());
     if (!record || record->offset_delta >= count) break;
     changes |= record->key || record->value || record->header_count > 0;
     AppendBlank(&records, *record);

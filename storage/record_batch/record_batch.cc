@@ -67,8 +67,8 @@ Status CheckRecords(std::string_view records, const BatchHeader& header, StampCh
   constexpr int64_t kNoTimestamp = -1;
   RecordWalker walker(records, header);
   for (;;) {
-    TRY_ASSIGN(const auto record, walker.Next());
-    if (!record.has_value()) return {};
+    TRY_ASSIGN(const RecordView* record, walker.Next());
+    if (record == nullptr) return {};
     if (stamps == nullptr) continue;
     if (stamps->needs_keys && !record->key && stamps->keyless.size() < StampCheck::kMostFound) {
       stamps->keyless.push_back(record->offset_delta);
@@ -220,8 +220,8 @@ Result<std::vector<Record>> DecodeRecords(std::string_view batch, int64_t base_o
   std::vector<Record> records;  // grows as records come: the declared count is only a claim
   RecordWalker walker(bytes, header);
   for (;;) {
-    TRY_ASSIGN(const auto view, walker.Next());
-    if (!view.has_value()) return records;
+    TRY_ASSIGN(const RecordView* view, walker.Next());
+    if (view == nullptr) return records;
     Record record;
     record.offset = base_offset + view->offset_delta;
     record.timestamp_ms =

@@ -56,11 +56,11 @@ RecordWalker::RecordWalker(std::string_view records, const BatchHeader& header)
       last_delta_(header.last_offset_delta),
       believable_(left_ > 0 && static_cast<size_t>(left_) <= records.size() / kSmallestRecord) {}
 
-Result<std::optional<RecordView>> RecordWalker::Next() {
+Result<const RecordView*> RecordWalker::Next() {
   if (!believable_) return CorruptRecord("it declares more records than its bytes can hold");
   if (left_ == 0) {
     if (!in_.AtEnd()) return CorruptRecord("bytes are left after its last record");
-    return std::optional<RecordView>();
+    return nullptr;
   }
   const int32_t length = Varint32(in_);
   if (!in_.ok() || length < 0) return CorruptRecord("a record's length is not valid");
@@ -68,27 +68,26 @@ Result<std::optional<RecordView>> RecordWalker::Next() {
   if (!in_.ok()) return CorruptRecord("a record is longer than the batch");
 
   ByteReader record(body);
-  RecordView view;
   (void)record.Big<int8_t>();  // attributes: none are defined
-  view.timestamp_delta_ms = record.Varint();
-  view.offset_delta = Varint32(record);
-  if (!record.ok() || view.offset_delta < next_delta_ ||
-      int64_t{view.offset_delta} + left_ - 1 > last_delta_) {
+  view_.timestamp_delta_ms = record.Varint();
+  view_.offset_delta = Varint32(record);
+  if (!record.ok() || view_.offset_delta < next_delta_ ||
+      int64_t{view_.offset_delta} + left_ - 1 > last_delta_) {
     return CorruptRecord("a record's offset delta is not the next one");
   }
-  if (!TakeNullable(record, &view.key))
+  if (!TakeNullable(record, &view_.key))
     return CorruptRecord("a record's key is longer than the record");
-  if (!TakeNullable(record, &view.value)) {
+  if (!TakeNullable(record, &view_.value)) {
     return CorruptRecord("a record's value is longer than the record");
   }
-  view.header_count = Varint32(record);
-  view.headers = body.substr(body.size() - record.remaining());
-  if (!record.ok() || !SkipHeaders(record, view.header_count) || !record.AtEnd()) {
+  view_.header_count = Varint32(record);
+  view_.headers = body.substr(body.size() - record.remaining());
+  if (!record.ok() || !SkipHeaders(record, view_.header_count) || !record.AtEnd()) {
     return CorruptRecord("a record's headers do not end where the record does");
   }
   --left_;
-  next_delta_ = int64_t{view.offset_delta} + 1;
-  return std::optional<RecordView>(view);
+  next_delta_ = int64_t{view_.offset_delta} + 1;
+  return &view_;
 }
 
 Result<std::string_view> UnpackStored(std::string_view batch, const BatchHeader& header,

@@ -29,15 +29,17 @@ class RecordWalker {
   /// `records` are the uncompressed bytes after the batch's header.
   RecordWalker(std::string_view records, const BatchHeader& header);
 
-  /// The next record; nullopt after the last. kCorruptRecord at the first thing that is not so:
-  /// also when bytes are left after the declared count, or offset deltas do not ascend within the
-  /// header's range. They have holes only where that range is larger than the count.
-  Result<std::optional<RecordView>> Next();
+  /// The next record; null after the last. The next call overwrites it: to return a copy would cost
+  /// more than to parse it. kCorruptRecord at the first thing that is not so: also when bytes are
+  /// left after the declared count, or offset deltas do not ascend within the header's range. They
+  /// have holes only where that range is larger than the count.
+  Result<const RecordView*> Next();
   /// The records after the last one that Next gave, still encoded.
   std::string_view rest() const { return ByteReader(in_).Take(in_.remaining()); }
 
  private:
   ByteReader in_;
+  RecordView view_;
   int32_t left_;
   int64_t next_delta_ = 0;
   int32_t last_delta_;

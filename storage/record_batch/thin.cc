@@ -25,7 +25,7 @@ Result<ThinnedBatch> ThinBatch(std::string_view batch, std::span<const int32_t> 
   int64_t max_timestamp_ms = -1;
   while (true) {
     const std::string_view rest = walker.rest();
-    TRY_ASSIGN(const std::optional<RecordView> record, walker.Next());
+    TRY_ASSIGN(const RecordView* record, walker.Next());
     if (!record) break;
     while (!kept.empty() && kept.front() < record->offset_delta) kept = kept.subspan(1);
     const bool is_named = !kept.empty() && kept.front() == record->offset_delta;

@@ -229,7 +229,7 @@ Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t 
   TRY_ASSIGN(const std::string_view plain, storage::UnpackStored(stored, header, &expanded));
   storage::RecordWalker walker(plain, header);
   for (;;) {
-    TRY_ASSIGN(const std::optional<storage::RecordView> view, walker.Next());
+    TRY_ASSIGN(const storage::RecordView* view, walker.Next());
     if (!view || batch.base_offset + view->offset_delta >= to) return appended;
     const int64_t offset = batch.base_offset + view->offset_delta;
     if (offset < from) continue;

@@ -84,7 +84,7 @@ Status AddRuns(const raft::Entry& thinned, const storage::BatchHeader& header,
              storage::UnpackStored(thinned.payload.view(), header, &buffer));
   storage::RecordWalker walker(plain, header);
   for (Run run;;) {
-    TRY_ASSIGN(const std::optional<storage::RecordView> record, walker.Next());
+    TRY_ASSIGN(const storage::RecordView* record, walker.Next());
     if (run.count > 0 && (!record || record->offset_delta != run.first_delta + run.count)) {
       TRY_ASSIGN(raft::Entry batch, BatchOf(std::exchange(run, {}), thinned, header));
       batches->push_back(std::move(batch));

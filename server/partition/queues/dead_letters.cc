@@ -68,7 +68,7 @@ Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
   TRY_ASSIGN(const std::string_view plain,
              storage::UnpackStored(batch.bytes.view(), header, &buffer));
   storage::RecordWalker walker(plain, header);
-  std::optional<storage::RecordView> view;
+  const storage::RecordView* view = nullptr;
   std::vector<DeadRecord> copied;
   size_t bytes = 0;
   for (DeadRecord& dead : wanted) {

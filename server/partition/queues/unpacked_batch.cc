@@ -41,7 +41,7 @@ Result<UnpackedBatch> UnpackedBatch::Of(const FetchedBatch& batch) {
   unpacked.base_offset_ = batch.base_offset;
   storage::RecordWalker walker(plain, header);
   for (;;) {
-    TRY_ASSIGN(const std::optional<storage::RecordView> record, walker.Next());
+    TRY_ASSIGN(const storage::RecordView* record, walker.Next());
     if (!record) break;
     unpacked.places_.push_back(
         {record->offset_delta, static_cast<uint32_t>(plain.size() - walker.rest().size())});
