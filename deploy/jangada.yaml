@@ -47,7 +47,7 @@ cluster:
   # Unit: minutes; default: 1440
   finalize_upgrade_after_minutes: 1440
 
-# Threads that own partitions; 0 is one for each core that the process may use.
+# Threads that own partitions; 0 is one for each core that the process may use, but only one on two cores.
 # Unit: threads; default: 0
 shards: 0
 

@@ -240,10 +240,12 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .cleaner = &cleaner->cleaner(),
       .objects = bucket.get()};
   surroundings.base.duplicate_checker = std::make_shared<DuplicateChecker>(duplicates_thread);
-  for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
+  for (size_t i = 0; i < ShardThreadCount(config, allowance); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     transport->FlushAfterTurnsOf(*shards.back());
-    surroundings.shards.push_back(shards.back().get());
+  }
+  for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
+    surroundings.shards.push_back(shards[i % shards.size()].get());
   }
   surroundings.scrub_file = ScrubOfFiles(*folder, *store, generations_thread, *shards.front());
   services->Assemble(surroundings, std::move(loaded));

@@ -42,7 +42,7 @@ class NodeMonitor {
     Executor& writer;  // the store's
     PeerTransport& transport;
     NodeServices& services;
-    const std::vector<std::unique_ptr<Shard>>& shards;  // the services'
+    const std::vector<std::unique_ptr<Shard>>& shards;  // the threads of the services' shards
     const security::Security& security;
     const quotas::Throttle& throttle;
     GrpcServer& grpc;

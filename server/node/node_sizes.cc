@@ -9,6 +9,10 @@ size_t ShardCount(const Config& config, const Allowance& allowance) {
   return config.shards > 0 ? static_cast<size_t>(config.shards) : allowance.processors;
 }
 
+size_t ShardThreadCount(const Config& config, const Allowance& allowance) {
+  return config.shards == 0 && allowance.processors == 2 ? 1 : ShardCount(config, allowance);
+}
+
 Config FitCache(Config config, const Allowance& allowance) {
   int64_t& bytes = config.storage.cache_bytes;
   if (bytes == Config().storage.cache_bytes) bytes = std::min(bytes, allowance.memory_bytes / 32);

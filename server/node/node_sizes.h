@@ -11,6 +11,10 @@
 namespace jangada::server {
 
 size_t ShardCount(const Config& config, const Allowance& allowance);
+/// One for each shard. But on two cores the default shards share a thread, and with it each message
+/// to a peer: the log writer and gRPC need the other core anyway. They stay two, because limits
+/// count by shard, and nodes batch their heartbeats only if they have the same number.
+size_t ShardThreadCount(const Config& config, const Allowance& allowance);
 
 /// A cache of the default size follows the memory; one that the operator has sized does not.
 Config FitCache(Config config, const Allowance& allowance);

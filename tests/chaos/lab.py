@@ -265,6 +265,8 @@ class Lab:
         node = self.nodes[number]
         settings = [f"cluster.join={'false' if number in node.founders else 'true'}", "storage.checkpoint_bytes=1048576",
                     "allow_anonymous=true", *self.settings]
+        if number % 2:  # on two cores the shards of the others share a thread
+            settings.insert(0, f"shards={len(os.sched_getaffinity(0))}")
         environment = dict(os.environ)
         if "clock" in self.faults:
             environment.update(fake_clock.environment(node.clock))

@@ -42,6 +42,7 @@ jangada_python_test(container_test TIMEOUT 400 LABELS integration)
 
 # Several Kafka listeners, with TLS and SASL.
 jangada_python_test(kafka_listeners_test TIMEOUT 300 LABELS integration)
+jangada_python_test(shard_threads_test TIMEOUT 120 LABELS integration)
 
 # A rule that a closed node accepts works, and its audit log has no gaps.
 jangada_python_test(accepted_rules_test TIMEOUT 300 LABELS integration)
