@@ -39,6 +39,15 @@ def poll_kafka(consumer: confluent_kafka.Consumer, replace: Callable[[], None]) 
     return message
 
 
+def close_kafka(consumer: confluent_kafka.Consumer) -> None:
+    """Serves the rebalance that may wait, and drops the records. If `close` finds one, librdkafka can call back after
+    the group has ended (its issues 4041 and 4884), and then waits for ever with the interpreter's lock held."""
+    with contextlib.suppress(confluent_kafka.KafkaException):
+        while (message := consumer.poll(0)) is not None and not message.error():
+            pass
+    consumer.close()
+
+
 class KafkaMember:
     def __init__(self, receipts: Receipts, connection: Connection, name: str, group: str, topics: list[str],
                  settings: dict[str, Any]) -> None:
@@ -54,7 +63,7 @@ class KafkaMember:
         self._consumer.subscribe(self._topics, on_assign=self._on_assign, on_revoke=self._on_revoke)
 
     def _replace(self) -> None:
-        self._consumer.close()
+        close_kafka(self._consumer)
         self._uncommitted.clear()
         self._join()
 
@@ -83,7 +92,7 @@ class KafkaMember:
                 self._uncommitted.clear()
 
     def close(self) -> None:
-        self._consumer.close()
+        close_kafka(self._consumer)
 
 
 class PythonMember:

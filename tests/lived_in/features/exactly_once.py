@@ -13,7 +13,7 @@ from tests.lived_in.connection import Connection
 from tests.lived_in.feature import Feature, expect_no_findings
 from tests.lived_in.features.orders import ORDERS
 from tests.lived_in.history import Record
-from tests.lived_in.members import kafka_consumer, poll_kafka
+from tests.lived_in.members import close_kafka, kafka_consumer, poll_kafka
 from tests.lived_in.producers import retry
 from tests.lived_in.readers import read_with_python
 
@@ -40,7 +40,7 @@ class Invoicer:
         self._consumer.subscribe([ORDERS], on_revoke=lambda *_: self._orders.clear())
 
     def _replace(self) -> None:
-        self._consumer.close()
+        close_kafka(self._consumer)
         self._orders.clear()
         self._join()
 
@@ -77,7 +77,7 @@ class Invoicer:
 
     def close(self) -> None:
         call_or_abandon(lambda: delattr(self, "_producer"), CLOSE_SECONDS)
-        self._consumer.close()
+        close_kafka(self._consumer)
 
 
 class ExactlyOnce(Feature):
