@@ -29,8 +29,8 @@ class Conditions:
     def kafka_load_options(self, certificates: pathlib.Path) -> list[str]:
         """Kafka 4 refuses the SCRAM of librdkafka before 2.6.1, as Debian 12 has it. Only the login differs.
 
-        Nagle's algorithm is off, as it is since librdkafka 2.10. With it, a request over TLS waits 40 ms on Kafka and on
-        earlier releases, records gather meanwhile, and their processor time would be that of another load.
+        Nagle's algorithm is off, as it is since librdkafka 2.10. With it, a request over TLS waits 40 ms on Kafka
+        and on earlier releases. Records gather meanwhile, so their processor time would be that of another load.
         """
         settings = {"security.protocol": "SASL_SSL", "ssl.ca.location": str(certificates / "ca.crt"),
                     "sasl.mechanism": "PLAIN", "sasl.username": USER, "sasl.password": PASSWORD,

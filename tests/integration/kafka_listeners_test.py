@@ -16,6 +16,7 @@ import struct
 import subprocess
 import time
 import unittest
+from collections.abc import Callable
 
 from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
 from tests.fixture.local_cluster import Cluster, wait_until
@@ -187,23 +188,53 @@ class ListenersTest(unittest.TestCase):
             connection.sendall(b"\x17\x03\x03\x00\x20" + bytes(32))  # a damaged record ends the connection
             self.assertLess(len(receive(connection, 100)), 100)
 
+    def assert_no_delayed_acknowledgement(self, prepare: Callable[[], Callable[[], object]]) -> None:
+        """`prepare` answers the exchange that is timed. A busy machine makes a series of them late by chance, the
+        delayed acknowledgement every series. Our sockets keep Nagle's algorithm, as librdkafka's before 2.10 do."""
+        def is_prompt() -> bool:
+            timed = prepare()
+            began = time.monotonic()
+            self.assertTrue(timed())
+            return time.monotonic() - began < 0.8 * DELAYED_ACK_SECONDS
+
+        wait_until(lambda: all(is_prompt() for _ in range(20)), PATIENCE, "a series of requests without a delay")
+
     def test_a_request_in_pieces_waits_for_no_delayed_acknowledgement(self) -> None:
-        """The sockets keep Nagle's algorithm, as those of librdkafka before 2.10 do."""
-        def never_waits(connection: socket.socket, frame: bytes) -> bool:
-            for _ in range(20):
-                began = time.monotonic()
-                connection.sendall(frame[:40])
-                self.assertIn(b"absent", exchange(connection, frame[40:]))
-                if time.monotonic() - began > 0.9 * DELAYED_ACK_SECONDS:
-                    return False
-            return True
+        def in_pieces(connection: socket.socket, frame: bytes) -> bytes:
+            connection.sendall(frame[:40])
+            return exchange(connection, frame[40:])
 
         for tls, size in itertools.product((None, self.alice.ssl_context()), (200, 100_000, 140_000)):
             partitions = text("absent") + struct.pack(">ii", 1, 0) + framed(bytes(size))
             frame = request(PRODUCE, 3, struct.pack(">hhii", -1, 1, 1000, 1) + partitions)
-            # A busy machine makes a series late by chance, the delayed acknowledgement every one.
-            wait_until(functools.partial(never_waits, self.connect(tls=tls), frame), PATIENCE,
-                       f"a series of requests of {size} bytes without a delay")
+            timed = functools.partial(in_pieces, self.connect(tls=tls), frame)
+            with self.subTest(tls=bool(tls), size=size):
+                self.assert_no_delayed_acknowledgement(lambda timed=timed: timed)
+
+    def test_the_first_request_after_a_handshake_waits_for_no_delayed_acknowledgement(self) -> None:
+        context = self.alice.ssl_context()
+        self.assert_no_delayed_acknowledgement(
+            lambda: functools.partial(ask, self.connect(tls=context), API_VERSIONS, 0))
+
+    def test_a_tls_record_in_pieces_waits_for_no_delayed_acknowledgement(self) -> None:
+        connection, incoming, outgoing = self.connect(), ssl.MemoryBIO(), ssl.MemoryBIO()
+        tls = self.alice.ssl_context().wrap_bio(incoming, outgoing, server_hostname="localhost")
+
+        def in_pieces(step: Callable[[], object]) -> object:
+            while True:
+                try:
+                    return step()
+                except ssl.SSLWantReadError:
+                    connection.sendall(outgoing.read(15))
+                    connection.sendall(outgoing.read())
+                    self.assertTrue(incoming.write(connection.recv(1 << 16)))
+
+        def prepare() -> Callable[[], object]:
+            tls.write(request(API_VERSIONS, 0))
+            return lambda: in_pieces(lambda: tls.read(1 << 16))
+
+        in_pieces(tls.do_handshake)
+        self.assert_no_delayed_acknowledgement(prepare)
 
     def test_an_election_of_all_partitions_names_only_visible_topics(self) -> None:
         operator = self.cluster.certified("operator")

@@ -18,6 +18,7 @@
 #include "server/kafka/apis.h"
 #include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
+#include "server/kafka/net/tls_stream.h"
 #include "server/net/sockets.h"
 
 namespace jangada::server::kafka {
@@ -268,7 +269,8 @@ void Session::ReadAvailable() {
     if (closed_ || tls_end_) return;
     // librdkafka before 2.10 leaves Nagle's algorithm on, and with TLS writes a request in pieces.
     // It sends the rest only once the first piece is acknowledged.
-    if (!more && cutter_.in_frame()) AcknowledgeNow(socket_.native_handle());
+    const bool is_partial = cutter_.in_frame() || (tls_ != nullptr && tls_->in_record());
+    if (!more && is_partial) AcknowledgeNow(socket_.native_handle());
     if (!more || cutter_.has_whole() || MutedUs() > 0) return;
     if (MustPause()) return;
   }

@@ -134,6 +134,8 @@ void Session::SubmitStep(const std::shared_ptr<Handshake>& handshake) {
 void Session::OnHandshake(const Handshake& handshake) {
   tls_ = handshake.stream;
   segment_bytes_ = LargestSegmentOf(socket_.native_handle());
+  // No reply follows the client's last message, and Nagle's algorithm holds back its first request.
+  AcknowledgeNow(socket_.native_handle());
   connection_->OnTls();
   if (const auto certificate = group_.options().tls->CertificateOf(tls_->ssl())) {
     connection_->OnCertificate(certificate->subject, certificate->is_node,

@@ -42,6 +42,8 @@ class TlsStream {
   Result<size_t> Read(std::span<char> plaintext);
   /// How many more bytes cannot reach beyond the current record. REQUIRES: Read has answered 0.
   size_t wanted() const { return wanted_; }
+  /// It has consumed a part of a record, and waits for the rest.
+  bool in_record() const { return consumed_ > 0; }
   /// By how much the records that were read since the last call exceeded their plaintext.
   uint64_t TakeOverhead() { return std::exchange(overhead_, 0); }
 
