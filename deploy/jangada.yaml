@@ -47,7 +47,8 @@ cluster:
   # Unit: minutes; default: 1440
   finalize_upgrade_after_minutes: 1440
 
-# Threads that own partitions; 0 is one for each core that the process may use, but only one on two cores.
+# Threads that own partitions; 0 is one for each core that the process may use. On two cores those two shards
+# share a thread.
 # Unit: threads; default: 0
 shards: 0
 

@@ -62,8 +62,8 @@ std::vector<Option> NodeRows() {
        "`jangada cluster finalize-upgrade` finalizes. The same on all nodes.",
        FIELD(cluster.finalize_upgrade_after_minutes), 0, 52'560'000, "never"},
       {"shards", "threads",
-       "Threads that own partitions; 0 is one for each core that the process may use, but only one "
-       "on two cores.",
+       "Threads that own partitions; 0 is one for each core that the process may use. On two cores "
+       "those two shards share a thread.",
        FIELD(shards), 0, 1024},
   };
 }
