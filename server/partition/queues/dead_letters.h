@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/result.h"
 #include "jangada/record.h"
 #include "server/partition/queues/commands.h"
 #include "server/partition/requests.h"
