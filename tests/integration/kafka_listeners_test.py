@@ -23,7 +23,6 @@ from tests.fixture.local_cluster import Cluster, wait_until
 
 PATIENCE = 60
 DELAYED_ACK_SECONDS = 0.04  # Linux delays an acknowledgement by at least so long
-PRODUCE = 0
 METADATA, FIND_COORDINATOR, SASL_HANDSHAKE, API_VERSIONS, CREATE_TOPICS, DESCRIBE_ACLS = 3, 10, 17, 18, 19, 29
 ELECT_LEADERS = 43
 NO_TOPICS = struct.pack(">i", 0)
@@ -205,8 +204,7 @@ class ListenersTest(unittest.TestCase):
             return exchange(connection, frame[40:])
 
         for tls, size in itertools.product((None, self.alice.ssl_context()), (200, 100_000, 140_000)):
-            partitions = text("absent") + struct.pack(">ii", 1, 0) + framed(bytes(size))
-            frame = request(PRODUCE, 3, struct.pack(">hhii", -1, 1, 1000, 1) + partitions)
+            frame = request(API_VERSIONS, 99, bytes(size))  # an unknown version is answered, whatever its body
             timed = functools.partial(in_pieces, self.connect(tls=tls), frame)
             with self.subTest(tls=bool(tls), size=size):
                 self.assert_no_delayed_acknowledgement(lambda timed=timed: timed)
