@@ -210,8 +210,10 @@ TEST_F(KcatTest, WhatKafkaClientsProduceGrpcClientsSee) {
 
 TEST_F(KcatTest, WhatGrpcClientsProduceKafkaClientsSee) {
   const auto client = cluster_.MakeClient();
-  ASSERT_TRUE(
-      client->CreateTopic({.name = "t", .partitions = 1, .replication_factor = 3}, kCallMs).ok());
+  // By default, retention would take records of this age at its next look.
+  const client::NewTopic topic{
+      .name = "t", .partitions = 1, .replication_factor = 3, .configs = {{"retention.ms", "-1"}}};
+  ASSERT_TRUE(client->CreateTopic(topic, kCallMs).ok());
   client::Producer producer(*client, {});
   for (int i = 0; i < 3; ++i) {
     Record record{.timestamp_ms = 1'700'000'000'000 + i,
