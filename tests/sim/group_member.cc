@@ -366,7 +366,7 @@ void GroupMember::OnSynced(const SyncGroupResponse& synced) {
 void GroupMember::StopReading() {
   places_.clear();
   consumer_.assignment.clear();
-  watch_.OnHolds(options_.group, process_, member_id_, {});
+  watch_.OnHolds(options_.group, process_, {member_id_});
   AbandonPoll();
 }
 

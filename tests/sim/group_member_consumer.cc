@@ -65,7 +65,9 @@ void GroupMember::NotePartitions() {
   context_.recorder.Add(subscribe);
   subscribe.type = history::Type::kOk;
   context_.recorder.Add(subscribe);
-  if (!IsAmongClassics()) watch_.OnHolds(options_.group, process_, member_id_, subscribe.keys);
+  if (!IsAmongClassics()) {
+    watch_.OnHolds(options_.group, process_, {member_id_, generation_, subscribe.keys});
+  }
   consumer_.must_report = true;
 }
 

@@ -42,20 +42,24 @@ void GroupWatch::LearnTopics(const server::ClusterMetadata& metadata) {
   }
 }
 
-void GroupWatch::OnHolds(const std::string& group, int64_t process, const std::string& member_id,
-                         const std::vector<history::Key>& keys) {
+bool GroupWatch::Group::Counts(const Holder& holder) const {
+  const auto rebalanced = statics.find(holder.member_id);
+  const bool is_left_behind = rebalanced != statics.end() && holder.generation < rebalanced->second;
+  return members.contains(holder.member_id) && !is_left_behind;
+}
+
+void GroupWatch::OnHolds(const std::string& group, int64_t process, const Holder& holder) {
   Group& known = groups_[group];
   known.holders.erase(process);
-  if (keys.empty()) return;
-  for (const auto& [other, holder] : known.holders) {
-    const auto both = std::ranges::find_first_of(keys, holder.keys);
-    if (both == keys.end()) continue;
-    if (!known.members.contains(member_id) || !known.members.contains(holder.member_id)) continue;
+  if (holder.keys.empty()) return;
+  for (const auto& [other_process, other] : known.holders) {
+    const auto both = std::ranges::find_first_of(holder.keys, other.keys);
+    if (both == holder.keys.end() || !known.Counts(holder) || !known.Counts(other)) continue;
     judge_.Fail("two-owners", "group " + group + " key " + std::to_string(*both) + ": " +
-                                  member_id + " is given what " + holder.member_id +
+                                  holder.member_id + " is given what " + other.member_id +
                                   " still reads");
   }
-  known.holders[process] = {member_id, keys};
+  known.holders[process] = holder;
 }
 
 void GroupWatch::OnChange(const groups::ChangeConsumerGroup& change) {
@@ -82,9 +86,15 @@ void GroupWatch::OnCommand(const groups::Command& command) {
     if (set->group == kPipelineGroup) return;  // TransactionWatch judges its offsets
     if (!set->record.members.empty()) reached_.Count(Rare::kGroupRebalanced);
     Group& group = groups_[set->group];
-    if (!std::exchange(group.is_classic, true)) reached_.Count(Rare::kGroupConvertedBack);
+    const bool was_classic = std::exchange(group.is_classic, true);
+    if (!was_classic) reached_.Count(Rare::kGroupConvertedBack);
+    const int32_t before = std::exchange(group.generation, set->record.generation);
+    const bool has_rebalanced = was_classic && group.generation > before;
     group.members.clear();
-    for (const auto& member : set->record.members) group.members.insert(member.member_id);
+    for (const auto& member : set->record.members) {
+      group.members.insert(member.member_id);
+      if (has_rebalanced && member.instance_id) group.statics[member.member_id] = group.generation;
+    }
     GroupEvent event;
     event.kind = Kind::kBootstrapped;
     event.group = set->group;

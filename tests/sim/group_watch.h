@@ -2,7 +2,8 @@
 // (tests/history/groups.h), which is asked after every event: what members did and were told comes
 // from them, what their commits came to from the ghosts of the shards' logs. Where the
 // server assigns, partitions change hands within a generation: there it sees to it itself that no
-// two processes hold one at the same moment, unless the log has removed one of them from the group.
+// two processes hold one at the same moment, unless the log has removed one of them from the group,
+// or a classic rebalance went on without a static one, which stays a member, as it does in Kafka.
 // One thread.
 #pragma once
 
@@ -38,9 +39,13 @@ class GroupWatch {
   void Add(const history::GroupEvent& event);
   /// A shard holds it for committed.
   void OnCommand(const server::groups::Command& command);
+  struct Holder {
+    std::string member_id;
+    int32_t generation = -1;
+    std::vector<history::Key> keys = {};
+  };
   /// From now on the process reads these partitions, and no others.
-  void OnHolds(const std::string& group, int64_t process, const std::string& member_id,
-               const std::vector<history::Key>& keys);
+  void OnHolds(const std::string& group, int64_t process, const Holder& holder);
   /// At the end of the run.
   void End(const std::map<history::Key, history::Offset>& ends,
            const std::map<history::Key, history::Offset>& starts);
@@ -56,14 +61,15 @@ class GroupWatch {
   const std::string& NameOf(const Uuid& topic) const { return names_.at(topic); }
 
  private:
-  struct Holder {
-    std::string member_id;
-    std::vector<history::Key> keys;
-  };
   struct Group {
     std::set<std::string> members;  // by the log
     bool is_classic = true;
-    std::map<int64_t, Holder> holders;  // by process
+    std::map<int64_t, Holder> holders;       // by process
+    int32_t generation = 0;                  // the last classic one
+    std::map<std::string, int32_t> statics;  // the last rebalance that each was a member through
+
+    /// Whether the coordinator would still take its commits.
+    bool Counts(const Holder& holder) const;
   };
 
   void OnChange(const server::groups::ChangeConsumerGroup& change);
