@@ -13,6 +13,11 @@ constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 /// from before a recovery.
 constexpr int64_t kReplacedLeaderMs = 30'000;
 
+/// Whether the leader of `term` had been replaced by `term_ms`, as an older tail's claim shows.
+bool WasReplaced(uint64_t term, int64_t term_ms, const Claim& claim, int64_t claim_ms) {
+  return term > 0 && claim.term > term && term_ms - claim_ms <= kReplacedLeaderMs;
+}
+
 }  // namespace
 
 int64_t PointBuilder::Notes::start() const {
@@ -45,13 +50,14 @@ PointBuilder::PointBuilder(RestorePoint* point) : point_(*point) {
 }
 
 bool PointBuilder::IsOpen(const Group& group) const {
-  return wants_all_ ? !group.is_chosen || !group.has_position
+  return wants_all_ ? !group.is_chosen || !group.position.is_found
                     : !group.is_chosen && group.is_partition;
 }
 
 bool PointBuilder::Needs(int64_t date_ms) const {
   if (open_ > 0 || date_ms >= point_.newest_ms - kReplacedLeaderMs) return true;
   if (!wants_all_) return false;
+  if (date_ms >= positions_ms_ - kReplacedLeaderMs) return true;
   // Where the tail with an index is lost, an older index is better than none.
   return date_ms >= point_.floor_ms || std::ranges::any_of(groups_, [](const auto& entry) {
            const auto notes = entry.second.notes.find(entry.second.term);
@@ -71,11 +77,8 @@ void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& dire
        ++later) {
     Group& group = later->second;
     if (IsOpen(group)) --open_;
-    if (!group.has_position) {
-      group.is_older_than_tails = false;
-      group.position_ms = date_ms;
-    }
-    group.is_chosen = group.has_position = true;
+    if (!group.position.is_found) group.position = {.is_found = true, .date_ms = date_ms};
+    group.is_chosen = true;
   }
   if (!wants_all_) return;
   const bool is_later = HasLaterPositions(date_ms, directory);
@@ -100,19 +103,24 @@ void PointBuilder::DropReplacedLeaders(const std::vector<Claim>& claims, int64_t
     const auto found = groups_.find(claim.group);
     if (found == groups_.end()) continue;
     Group& group = found->second;
-    if (group.term == 0 || claim.term <= group.term) continue;
-    if (group.term_ms - date_ms > kReplacedLeaderMs) continue;
+    const bool drops_all = WasReplaced(group.term, group.term_ms, claim, date_ms);
+    if (!drops_all && !WasReplaced(group.position.term, group.position.date_ms, claim, date_ms)) {
+      continue;
+    }
     if (!IsOpen(group)) ++open_;
-    group = {.is_partition = group.is_partition};
-    if (!IsOpen(group)) --open_;
+    if (drops_all) {
+      group = {.is_partition = group.is_partition};
+      later_offsets_.erase(claim.group);
+    }
+    group.position = {};
     point_.offsets.erase(claim.group);
-    later_offsets_.erase(claim.group);
+    if (!IsOpen(group)) --open_;
     has_dropped = true;
   }
   if (!has_dropped) return;
   point_.floor_ms = point_.erased_ms = kNever;
   for (const auto& [id, group] : groups_) {
-    point_.floor_ms = std::min(point_.floor_ms, group.floor_ms);
+    point_.floor_ms = std::min({point_.floor_ms, group.floor_ms, group.position.floor_ms});
     point_.erased_ms = std::min(point_.erased_ms, group.erased_ms);
   }
 }
@@ -142,14 +150,17 @@ void PointBuilder::AddClaim(const Claim& claim, int64_t date_ms, const TailDirec
     notes.was_incomplete = claim.complete_ms == 0;
     if (!group.is_partition) group.notes.clear();
   }
-  if (is_used) group.erased_ms = std::min(group.erased_ms, directory.erased_ms());
-  if (!group.has_position && !HasLaterPositions(date_ms, directory)) {
-    group.is_older_than_tails = false;
-    group.position_ms = date_ms;
-    group.has_position = is_used = true;
+  if (is_used) {
+    group.erased_ms = std::min(group.erased_ms, directory.erased_ms());
+    group.floor_ms = std::min(group.floor_ms, directory.needs_from_ms());
   }
-  if (is_used) group.floor_ms = std::min(group.floor_ms, directory.needs_from_ms());
-  point_.floor_ms = std::min(point_.floor_ms, group.floor_ms);
+  if (!group.position.is_found && !HasLaterPositions(date_ms, directory)) {
+    group.position = {.is_found = true,
+                      .date_ms = date_ms,
+                      .term = claim.term,
+                      .floor_ms = directory.needs_from_ms()};
+  }
+  point_.floor_ms = std::min({point_.floor_ms, group.floor_ms, group.position.floor_ms});
   point_.erased_ms = std::min(point_.erased_ms, group.erased_ms);
   if (was_open && !IsOpen(group)) --open_;
 }
@@ -160,7 +171,8 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
   if (found == groups_.end()) return;
   Group& group = found->second;
   if (!note.queues().empty() && is_later) group.later_queues = note.queues();
-  if (!note.queues().empty() && !is_later && !group.queues) group.queues = note.queues();
+  std::optional<std::string>& queues = group.position.queues;
+  if (!note.queues().empty() && !is_later && !queues) queues = note.queues();
   if (group.is_chosen && note.term() != group.term) return;
   Notes& notes = group.notes[note.term()];
   if (notes.log_start_offset < 0) {
@@ -176,13 +188,13 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
 
 void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later) {
   const auto found = groups_.find(GroupId(note.group()));
-  if (found == groups_.end() || found->second.has_all_offsets) return;
+  if (found == groups_.end() || found->second.position.has_all_offsets) return;
   if (is_later && !note.all()) return;
   ConsumerGroups& groups = (is_later ? later_offsets_ : point_.offsets)[found->first];
   if (is_later) groups.clear();
   for (const TailDirectory::ConsumerGroup& group : note.groups())
     groups.emplace(group.name(), group);
-  found->second.has_all_offsets = !is_later && note.all();
+  found->second.position.has_all_offsets = !is_later && note.all();
 }
 
 PartitionPoint PointBuilder::PointOf(const Group& group) const {
@@ -206,7 +218,7 @@ PartitionPoint PointBuilder::PointOf(const Group& group) const {
   backup.end_offset = backup.chunks.index().end_offset;
   backup.clean_point = std::min(notes.clean_point, backup.end_offset);
   // The backup began after the positions were to be taken: its first ones must do.
-  backup.queues = group.queues.value_or(group.is_older_than_tails ? group.later_queues : "");
+  backup.queues = group.position.queues.value_or(group.position.is_found ? "" : group.later_queues);
   const bool has_pieces =
       notes.empty_at == 0 && notes.pieces_from >= 0 && notes.pieces_end > backup.end_offset;
   const bool pieces_follow = has_pieces && notes.pieces_from <= backup.end_offset;
@@ -245,13 +257,13 @@ void PointBuilder::Finish() {
   int64_t complete_ms = kNever;
   point_.repeats_from_ms = positions_ms_;
   for (const auto& [id, group] : groups_) {
-    point_.repeats_from_ms = std::min(point_.repeats_from_ms, group.position_ms);
+    point_.repeats_from_ms = std::min(point_.repeats_from_ms, group.position.date_ms);
     if (group.is_partition && group.complete_ms > 0) {
       complete_ms = std::min(complete_ms, group.complete_ms);
     }
     if (!wants_all_) continue;
     if (group.is_partition) point_.partitions[id] = PointOf(group);
-    if (!group.is_partition && group.is_older_than_tails) point_.offsets[id] = later_offsets_[id];
+    if (!group.is_partition && !group.position.is_found) point_.offsets[id] = later_offsets_[id];
   }
   point_.complete_ms = complete_ms == kNever ? 0 : complete_ms;
   point_.positions_ms = positions_ms_;

@@ -48,20 +48,26 @@ class PointBuilder {
     int64_t start() const;
     void AddPiece(const TailDirectory::Piece& piece, int64_t date_ms);
   };
+  /// What the tails up to positions_ms say of a group's offsets or queues.
+  struct Position {
+    bool is_found = false;  // a tail has named the group, or the group did not exist yet
+    // Of that tail.
+    int64_t date_ms = std::numeric_limits<int64_t>::max();
+    uint64_t term = 0;
+    int64_t floor_ms = std::numeric_limits<int64_t>::max();
+    std::optional<std::string> queues = {};
+    bool has_all_offsets = false;
+  };
   struct Group {
     bool is_partition = true;
-    uint64_t term = 0;          // the chosen one; until is_chosen, the newest
-    int64_t term_ms = 0;        // the date of the tail that gave it
-    bool is_chosen = false;     // or the group did not exist yet
-    bool has_position = false;  // a tail up to positions_ms has named it, or likewise
-    int64_t position_ms = std::numeric_limits<int64_t>::max();  // the date of that tail
+    uint64_t term = 0;       // the chosen one; until is_chosen, the newest
+    int64_t term_ms = 0;     // the date of the tail that gave it
+    bool is_chosen = false;  // or the group did not exist yet
     int64_t complete_ms = 0;
     std::map<uint64_t, Notes> notes = {};
-    std::optional<std::string> queues = {};
+    Position position = {};
     std::string later_queues = {};  // the oldest state behind positions_ms
-    bool has_all_offsets = false;
-    bool is_older_than_tails = true;
-    // The least of the tails that it uses.
+    // The least of the tails that give its records.
     int64_t floor_ms = std::numeric_limits<int64_t>::max();
     int64_t erased_ms = std::numeric_limits<int64_t>::max();
   };

@@ -85,6 +85,26 @@ TEST_F(PointOfTails, AReplacedLeaderIsFoundBehindOneThatIsNotCompleteYet) {
   EXPECT_TRUE(point_.reaches_floor);
 }
 
+TEST_F(PointOfTails, ThePositionsOfAReplacedLeaderDoNotCount) {
+  // The sweep has taken the tail that the leader of term 1 needs.
+  point_.query.positions_ms = 100'500;
+  const PartitionPoint& partition =
+      Build({{.date_ms = 103'000, .term = 2, .piece = {30, 40}, .needs_from_ms = 99'000},
+             {.date_ms = 100'000, .term = 1, .piece = {5, 10}, .needs_from_ms = 90'000},
+             {.date_ms = 99'000, .term = 2, .piece = {0, 30}}});
+  EXPECT_EQ(partition.backup->end_offset, 40);
+  EXPECT_EQ(partition.backup->queues, "99000");
+  EXPECT_EQ(point_.repeats_from_ms, 99'000);
+  EXPECT_TRUE(point_.reaches_floor);
+}
+
+TEST_F(PointOfTails, ASuccessorsPositionsAreFoundLongBeforeTheNewestTail) {
+  point_.query.positions_ms = 100'500;
+  const PartitionPoint& partition =
+      Build({{900'000, 2, {0, 40}}, {100'000, 1, {0, 10}}, {96'000, 2, {0, 30}}});
+  EXPECT_EQ(partition.backup->queues, "96000");
+}
+
 TEST_F(PointOfTails, ALaterTermFromLongBeforeDoesNotCount) {
   EXPECT_EQ(Build({{900'000, 1, {0, 10}, /*needs_from_ms=*/1}, {100'000, 2, {0, 30}}}).term, 1U);
 }
