@@ -7,7 +7,10 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <ranges>
 
 #include "base/executor.h"
 
@@ -25,6 +28,16 @@ class ListeningClock {
   }
   /// The executor's time at which this clock will say `at_us`, if nothing more is missed.
   int64_t ToExecutorUs(int64_t at_us) const { return at_us + missed_us_; }
+  /// How much time the shard has missed within the last `span_us` of this clock; never too little.
+  int64_t MissedWithinUs(int64_t span_us) const {
+    const int64_t now_us = NowUs();
+    int64_t missed_us = executor_.NowUs() - ToExecutorUs(now_us);
+    for (const Gap& gap : std::views::reverse(gaps_)) {
+      if (gap.at_us < now_us - span_us) break;
+      missed_us += gap.length_us;
+    }
+    return missed_us;
+  }
 
   /// The next beat is due at the next multiple of the interval; after how long that is.
   int64_t ArmBeat() {
@@ -35,14 +48,32 @@ class ListeningClock {
   }
   /// The beat has come.
   void Beat() {
-    missed_us_ = executor_.NowUs() - NowUs();
+    const int64_t gap_at_us = beat_due_us_ + interval_us_;
+    const int64_t gap_us = executor_.NowUs() - ToExecutorUs(gap_at_us);
+    if (beats_ && gap_us > 0) NoteGap({gap_at_us, gap_us});
     beats_ = false;
   }
 
  private:
+  struct Gap {
+    int64_t at_us = 0;  // by this clock
+    int64_t length_us = 0;
+  };
+  /// Beyond it the oldest gap is added to the next.
+  static constexpr size_t kMaxGaps = 64;
+
+  void NoteGap(const Gap& gap) {
+    missed_us_ += gap.length_us;
+    gaps_.push_back(gap);
+    if (gaps_.size() <= kMaxGaps) return;
+    gaps_[1].length_us += gaps_[0].length_us;
+    gaps_.pop_front();
+  }
+
   const Executor& executor_;
   const int64_t interval_us_;
   int64_t missed_us_ = 0;
+  std::deque<Gap> gaps_;
   bool beats_ = false;  // a beat is due
   int64_t beat_due_us_ = 0;
 };

@@ -167,6 +167,14 @@ bool Replica::IsReadyLeader() const {
   return core_.running() && core_->IsLeader() && ready_term_ != 0 && ready_term_ == core_->term();
 }
 
+int64_t Replica::RecentPauseUs() const {
+  const BatchedHeartbeats* batched = core_.context().batched_heartbeats;
+  if (batched == nullptr) return 0;
+  // Answers from before the pause arrive after it, and keep the leader for one more timeout.
+  const auto ticks = static_cast<int64_t>(2 * core_.options().raft.election_ticks);
+  return batched->clock().MissedWithinUs(ticks * core_.options().tick_us);
+}
+
 Status Replica::CheckReadyLeader() const {
   TRY(CheckRunning());
   if (!core_->IsLeader()) return NotLeader();

@@ -25,9 +25,14 @@ void TailSource::BeginTail(uint32_t generation, int64_t date_ms) {
   if (std::exchange(generation_, generation) != generation || date_ms < date_ms_) {
     ForgetTails();
     ends_.clear();
+    first_date_ms_ = 0;
   }
+  if (first_date_ms_ == 0) first_date_ms_ = date_ms;
   date_ms_ = date_ms;
-  const Mark end{date_ms, state_.high_watermark()};
+  // During a pause of this node another leader may have acknowledged more. A claim must not fall
+  // behind the predecessor's either, for the sweep goes by that.
+  const int64_t known_ms = date_ms - (core_.replica().RecentPauseUs() / 1000);
+  const Mark end{known_ms < first_date_ms_ ? 0 : known_ms, state_.high_watermark()};
   if (!ends_.empty() && (ends_.size() == kMaxMarks || ends_.back().offset == end.offset)) {
     ends_.pop_back();
   }
@@ -117,7 +122,7 @@ TailClaim TailSource::Claim(int64_t erase_ms) {
   const int64_t in_chunks = std::max(noted_end_, noted_start_);
   std::erase_if(pieces_, [in_chunks](const Mark& piece) { return piece.offset <= in_chunks; });
   while (!ends_.empty() && ends_.front().offset <= std::max(in_chunks, tailed_to_)) {
-    complete_ms_ = ends_.front().date_ms;
+    complete_ms_ = std::max(complete_ms_, ends_.front().date_ms);
     ends_.erase(ends_.begin());
   }
   int64_t needs_from_ms = chunks_noted_ms_;

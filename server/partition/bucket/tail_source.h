@@ -53,7 +53,7 @@ class TailSource {
   const std::string& problem() const { return problem_; }
 
  private:
-  /// At that date the log ended at that offset.
+  /// At that date (0: an unknown one) the log ended at that offset.
   struct Mark {
     int64_t date_ms = 0;
     int64_t offset = 0;
@@ -72,8 +72,9 @@ class TailSource {
   const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
 
   uint32_t generation_ = 0;
-  int64_t date_ms_ = 0;  // of the tail that is being collected
-  TailNote note_;        // its records
+  int64_t first_date_ms_ = 0;  // of this leader's tails
+  int64_t date_ms_ = 0;        // of the tail that is being collected
+  TailNote note_;              // its records
   std::string problem_;
 
   // What tails have said.

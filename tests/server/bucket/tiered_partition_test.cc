@@ -118,6 +118,22 @@ class TieredPartition : public ::testing::Test, public Judge {
   Director director_{cluster_, Random(1)};
 };
 
+// Its peers might have chosen another leader, of whose records it knows nothing.
+TEST_F(TieredPartition, ALeaderDoesNotVouchForAPauseUntilItWouldKnowOfASuccessor) {
+  Write({NowMs()});
+  const auto is_fresh = [this] { return Backup().complete_ms() > NowMs() - 500 ? "" : "it lags"; };
+  ASSERT_TRUE(director_.Await(is_fresh).ok());
+  const int64_t paused_ms = NowMs();
+  cluster_.node(NodeId(1)).Pause();
+  director_.RunFor(10 * kSecond);
+  cluster_.node(NodeId(1)).Resume();
+  director_.RunFor(swarm_.config.raft.election_timeout_ms * kMs);
+  EXPECT_GT(Backup().complete_ms(), paused_ms);
+  EXPECT_LT(Backup().complete_ms(), paused_ms + 5'000);
+  director_.RunFor(2 * swarm_.config.raft.election_timeout_ms * kMs);
+  EXPECT_STREQ(is_fresh(), "");
+}
+
 TEST_F(TieredPartition, ASearchByTimeFindsNoDeletedRecordAndTakesFewRequests) {
   constexpr int64_t kRecords = 2'000;
   constexpr int64_t kBatch = 4;

@@ -46,5 +46,31 @@ TEST(ListeningClockTest, TimeInWhichTheShardCouldNotRunDoesNotCount) {
   EXPECT_EQ(clock.ToExecutorUs(clock.NowUs()), time.now_us);
 }
 
+TEST(ListeningClockTest, APauseIsRememberedForTheSpanThatIsAskedFor) {
+  Time time;
+  ListeningClock clock(time, kInterval);
+  clock.ArmBeat();
+  time.now_us = 1'200 + 5'000;
+  EXPECT_EQ(clock.MissedWithinUs(300), 5'000) << "before the beat has come";
+  for (int beat = 0; beat <= 3; ++beat) {
+    clock.Beat();
+    EXPECT_EQ(clock.MissedWithinUs(300), 5'000) << beat;
+    time.now_us += clock.ArmBeat();
+  }
+  EXPECT_EQ(clock.MissedWithinUs(300), 0);
+}
+
+TEST(ListeningClockTest, ManyPausesAddUp) {
+  Time time;
+  ListeningClock clock(time, kInterval);
+  for (int beat = 0; beat < 1'000; ++beat) {
+    time.now_us += clock.ArmBeat() + kInterval + 7;
+    clock.Beat();
+  }
+  EXPECT_EQ(clock.MissedWithinUs(0), 7);
+  EXPECT_EQ(clock.MissedWithinUs(2 * kInterval), 14);
+  EXPECT_EQ(clock.MissedWithinUs(clock.NowUs()), 7'000);
+}
+
 }  // namespace
 }  // namespace jangada::server
