@@ -57,19 +57,33 @@ Ticks Raft::RandomElectionTimeout() {
 
 void Raft::ResetElectionTimer() { election_deadline_ = now_ + election_timeout_; }
 
-/// Each vote takes a sync. Where those are slower than the election timeout, elections would time
-/// out for ever, so each one that does gives the next twice the time.
+/// Each vote takes a sync, perhaps behind another, and the others' probably take as long as this
+/// replica's did. Where they are slower, elections would time out for ever, so each one that does
+/// gives the next twice the time.
 void Raft::AwaitOutcome() {
-  election_deadline_ = now_ + (election_timeout_ << timed_out_elections_);
+  const Ticks wait = (election_timeout_ << timed_out_elections_) + 2 * Since(hard_state_set_at_);
+  election_deadline_ = now_ + std::min(wait, election_timeout_ << kMostDoublings);
+}
+
+/// Its requests or its vote leave only now. If it has only learned of a term, the candidate may
+/// still be syncing.
+void Raft::OnHardStateSynced() {
+  if (role() == Role::kPreCandidate || CurrentRole().leader.has_value()) return;
+  if (hard_state_.vote.has_value()) return AwaitOutcome();
+  const Ticks wait = std::min(2 * Since(hard_state_set_at_), election_timeout_ << kMostDoublings);
+  election_deadline_ = std::max(election_deadline_, now_ + wait);
 }
 
 void Raft::CampaignWithin(Ticks ticks) {
   election_deadline_ = std::min(election_deadline_, now_ + random_.Between(0, ticks));
 }
 
-bool Raft::IsElectionDue() const {
-  return now_ >= election_deadline_ && leading() == nullptr && MayCampaign();
+/// An election in which this replica's part is still on its way to the disk has not failed.
+Ticks Raft::ElectionDueAt() const {
+  return MayCampaign() && IsHardStateSynced() ? election_deadline_ : kNever;
 }
+
+bool Raft::IsElectionDue() const { return leading() == nullptr && now_ >= ElectionDueAt(); }
 
 void Raft::TickElection() {
   if (!IsElectionDue()) return;
@@ -180,7 +194,6 @@ void Raft::AfterVote() {
 void Raft::CountOwnVote() {
   auto* candidate = std::get_if<CandidateState>(&role_);
   if (candidate == nullptr || durable_hard_state_ != hard_state_) return;
-  if (!candidate->votes.contains(options_.self)) AwaitOutcome();  // its requests leave only now
   candidate->votes[options_.self] = true;
   AfterVote();
 }
@@ -189,8 +202,9 @@ void Raft::CountOwnVote() {
 
 void Raft::HandlePreVoteRequest(const Message& message, const VoteRequest& request) {
   const bool up_to_date = IsUpToDate(request.last);
+  const bool is_voting = hard_state_.vote.has_value() && !IsHardStateSynced();
   const bool granted =
-      message.term > hard_state_.term && up_to_date && !HearsLeader() && !IsDamaged();
+      message.term > hard_state_.term && up_to_date && !HearsLeader() && !IsDamaged() && !is_voting;
   Send(message.from, VoteReply{.pre_vote = true, .granted = granted});
   if (granted) {
     next_.messages.back().term = message.term;

@@ -105,7 +105,7 @@ void Raft::Tick(Ticks now, bool may_campaign) {
 
 Ticks Raft::NextDue() const {
   if (const LeaderState* leader = leading()) return LeaderNextDue(*leader);
-  return MayCampaign() ? election_deadline_ : kNever;
+  return ElectionDueAt();
 }
 
 // ---- messages ----
@@ -183,6 +183,7 @@ void Raft::SendDurably(NodeId to, decltype(Message::body) body) {
 /// may still be under way in an earlier Ready.
 void Raft::SetHardState(HardState next) {
   CHECK_GE(next.term, hard_state_.term);
+  if (next != hard_state_) hard_state_set_at_ = now_;
   hard_state_ = next;
   hard_state_dirty_ = true;
 }
@@ -198,7 +199,9 @@ Position Raft::AppendEntry(Entry entry) {
 
 void Raft::OnPersisted(uint64_t ready_number) {
   CHECK_LE(ready_number, last_ready_number_);
+  const bool was_synced = IsHardStateSynced();
   if (const auto synced = log_.PersistFinished(ready_number)) durable_hard_state_ = *synced;
+  if (!was_synced && IsHardStateSynced()) OnHardStateSynced();
   CountOwnVote();
   AfterFollowerPersist();
   MaybeCommit();

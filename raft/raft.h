@@ -279,6 +279,9 @@ class Raft {
   void CampaignWithin(Ticks ticks);
   void ResetElectionTimer();
   void AwaitOutcome();
+  Ticks ElectionDueAt() const;
+  bool IsHardStateSynced() const { return durable_hard_state_ == hard_state_; }
+  void OnHardStateSynced();
   void TickElection();
   void BecomeFollower(Term term, std::optional<NodeId> leader);
   void BecomePreCandidate();
@@ -361,6 +364,7 @@ class Raft {
   // R2. The last entry's term is at most hard_state_.term.
   HardState hard_state_;
   HardState durable_hard_state_;  // what a crash now would leave
+  Ticks hard_state_set_at_ = 0;
   LogPositions log_;
   MembershipHistory memberships_;
   // R3. A candidate voted for itself. A leader's peers are the other members (and some just

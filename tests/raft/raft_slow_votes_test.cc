@@ -17,6 +17,7 @@ TEST(RaftSlowVotes, CandidateWinsThoughVotesTakeLongerThanAnyElectionTimeout) {
   }
   ASSERT_TRUE(solo.raft.IsLeader());
   solo.Step(2, solo.raft.term() + 1, VoteRequest{.transfer = true, .last = {9, 9}});
+  solo.Settle();
   EXPECT_LE(solo.raft.NextDue(), solo.now + 100) << "the next election begins with the usual time";
 }
 
@@ -25,10 +26,31 @@ TEST(RaftSlowVotes, CandidateCountsItsTimeFromWhenItsRequestsLeave) {
   solo.raft.Campaign();
   solo.Step(2, 1, VoteReply{.pre_vote = true, .granted = true});
   solo.Take();
-  solo.raft.Tick(solo.now = 49);
-  const Ticks due = solo.raft.NextDue();
+  solo.raft.Tick(solo.now = 120);
+  EXPECT_EQ(solo.raft.status().role, Role::kCandidate);
+  EXPECT_EQ(solo.raft.NextDue(), kNever);
   solo.Sync();
-  EXPECT_EQ(solo.raft.NextDue(), due + 49);
+  EXPECT_GE(solo.raft.NextDue(), 120 + 50 + (2 * 120)) << "the others' syncs may be as slow";
+  EXPECT_LE(solo.raft.NextDue(), 120 + 100 + (2 * 120));
+}
+
+TEST(RaftSlowVotes, VoterNeitherCampaignsNorHelpsAnotherWhileItsVoteIsBeingSynced) {
+  Solo solo(SeedNode(3));
+  solo.Step(2, 1, VoteRequest{.last = {9, 9}});
+  solo.Take();
+  solo.raft.Tick(solo.now = 120);
+  EXPECT_EQ(solo.raft.status().role, Role::kFollower);
+  const auto grants_pre_vote = [&solo] {
+    solo.raft.Step({.from = NodeId(3),
+                    .to = NodeId(1),
+                    .term = 2,
+                    .body = VoteRequest{.pre_vote = true, .last = {9, 9}}});
+    return std::get<VoteReply>(solo.raft.TakeReady().messages.at(0).body).granted;
+  };
+  EXPECT_FALSE(grants_pre_vote());
+  solo.Sync();
+  EXPECT_GE(solo.raft.NextDue(), 120 + 50);
+  EXPECT_TRUE(grants_pre_vote());
 }
 
 }  // namespace

@@ -77,9 +77,19 @@ class PaceTest : public testing::Test, public Judge {
     ADD_FAILURE() << checker << ": " << what;
   }
 
+  GroupId GroupOf(int32_t partition) {
+    return cluster_.Metadata()->FindTopic("t")->partitions.at(partition).group;
+  }
   NodeId LeaderOf(int32_t partition) {
-    const GroupId group = cluster_.Metadata()->FindTopic("t")->partitions.at(partition).group;
-    return cluster_.LeaderOf(group).value_or(NodeId(1));
+    return cluster_.LeaderOf(GroupOf(partition)).value_or(NodeId(1));
+  }
+  /// Of all partitions, as that node knows them.
+  raft::Term SumOfTerms(NodeId node) {
+    raft::Term sum = 0;
+    for (int32_t i = 0; i < kPartitions; ++i) {
+      sum += cluster_.node(node).FindReplica(GroupOf(i))->status().term;
+    }
+    return sum;
   }
 
   const Producer& Start(Producer producer, int in_flight) {
@@ -178,6 +188,37 @@ TEST_F(PaceTest, ASlowThirdReplicaDelaysNoAcknowledgement) {
   Play();
   ExpectAtMostTwoSyncs();
 }
+
+/// The parameter is how long each sync takes, in ms: about an election timeout.
+class SlowElectionTest : public PaceTest, public testing::WithParamInterface<int64_t> {};
+
+TEST_P(SlowElectionTest, LeadersLeaveASilentNodeAndReturnInFewTerms) {
+  const int64_t sync_us = GetParam() * kMs;
+  for (const NodeId id : cluster_.ids()) cluster_.node(id).SetSyncTime(sync_us);
+  for (const NodeId silent : cluster_.ids()) {
+    const NodeId other(silent.value() % 3 + 1);
+    const auto count_ready = [&](bool at_silent) {
+      int32_t count = 0;
+      for (int32_t i = 0; i < kPartitions; ++i) {
+        server::Replica* leader = cluster_.node(LeaderOf(i)).FindReplica(GroupOf(i));
+        count += leader->IsReadyLeader() && (LeaderOf(i) == silent) == at_silent ? 1 : 0;
+      }
+      return count;
+    };
+    const int32_t led = count_ready(true);
+    ASSERT_EQ(led, kPartitions / 3);
+    const raft::Term before = SumOfTerms(other);
+    cluster_.node(silent).Pause();
+    const int64_t within_us = (2 * swarm_.config.raft.election_timeout_ms * kMs) + (7 * sync_us);
+    EXPECT_TRUE(driver_.RunUntil(within_us, [&] { return count_ready(false) == kPartitions; }));
+    cluster_.node(silent).Resume();
+    driver_.RunFor(60 * kSecond);
+    EXPECT_EQ(count_ready(true), led);
+    EXPECT_LE(SumOfTerms(other) - before, (2 * led) + 2) << "one each way, but for a split vote";
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Syncs, SlowElectionTest, testing::Values(300, 600, 1'000));
 
 }  // namespace
 }  // namespace jangada::sim
