@@ -101,6 +101,8 @@ void LocalBackup::ArmTimer(int64_t delay_us) {
 void LocalBackup::Tick() {
   const int64_t now_us = home_.NowUs();
   const bool is_round = now_us >= round_at_us_;
+  // While the node stood still it acknowledged nothing, and others led its partitions.
+  if (is_round && round_at_us_ > 0) parts_->punctual_ms += (now_us - round_at_us_) / 1000;
   if (is_round) round_at_us_ = now_us + (around_.bucket->config().interval_ms * 1000);
   const std::shared_ptr<const BackupState> backup = around_.bucket->backup();
   const bool is_restoring = backup != nullptr && backup->IsRestoring();

@@ -51,6 +51,8 @@ bool TailSource::HasRecords() const {
 
 void TailSource::ReadRecords(size_t max_bytes, Callback<size_t> done) {
   const int64_t offset = NextOffset();
+  // If the index is dropped before the note is taken, these records follow nothing.
+  noted_end_ = std::max(noted_end_, state_.chunks().index().end_offset);
   core_.replica().ReadOffset(
       offset, max_bytes,
       [this, alive = std::weak_ptr<bool>(life_), &shard = core_.executor(), offset,

@@ -82,7 +82,7 @@ class TailSource {
   int64_t noted_start_ = -1;
   int64_t noted_clean_point_ = 0;
   uint64_t noted_serial_ = 0;
-  int64_t noted_end_ = 0;  // of the index
+  int64_t noted_end_ = 0;  // of the index; also of one that the next note's records follow
   int64_t chunks_noted_ms_ = 0;
   uint64_t noted_queue_changes_ = 0;
   int64_t queues_noted_ms_ = 0;

@@ -7,8 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "base/troubles.h"
 #include "server/backup/backup_admin.h"
 #include "server/cluster/feature_level.h"
+#include "server/partition/bucket/bucket_leader.h"
 #include "storage/record_batch/record_batch.h"
 #include "tests/sim/bucket/director.h"
 #include "tests/sim/bucket/sim_bucket.h"
@@ -42,10 +44,7 @@ class TieredPartition : public ::testing::Test, public Judge {
     server::CreateTopic request;
     request.name = where_.topic;
     request.partitions = request.replication_factor = 1;
-    request.configs = {{"remote.storage.enable", "true"},
-                       {"local.retention.ms", "200"},
-                       {"retention.ms", "3600000"},
-                       {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}};
+    request.configs = configs_;
     Call<Uuid>(
         [&](auto& node, auto reply) { node.broker().CreateTopic(request, std::move(reply)); });
   }
@@ -110,6 +109,11 @@ class TieredPartition : public ::testing::Test, public Judge {
   }
 
   const server::TopicPartition where_{"archive", 0};
+  std::map<std::string, std::string> configs_ = {
+      {"remote.storage.enable", "true"},
+      {"local.retention.ms", "200"},
+      {"retention.ms", "3600000"},
+      {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}};
   const Swarm swarm_ = OneNodeWithABucket();
   Reached reached_;
   World world_{1};
@@ -124,14 +128,47 @@ TEST_F(TieredPartition, ALeaderDoesNotVouchForAPauseUntilItWouldKnowOfASuccessor
   const auto is_fresh = [this] { return Backup().complete_ms() > NowMs() - 500 ? "" : "it lags"; };
   ASSERT_TRUE(director_.Await(is_fresh).ok());
   const int64_t paused_ms = NowMs();
+  const uint64_t warnings = troubles::Counts()["backup_behind"];
   cluster_.node(NodeId(1)).Pause();
-  director_.RunFor(10 * kSecond);
+  director_.RunFor(70 * kSecond);
   cluster_.node(NodeId(1)).Resume();
   director_.RunFor(swarm_.config.raft.election_timeout_ms * kMs);
   EXPECT_GT(Backup().complete_ms(), paused_ms);
   EXPECT_LT(Backup().complete_ms(), paused_ms + 5'000);
   director_.RunFor(2 * swarm_.config.raft.election_timeout_ms * kMs);
   EXPECT_STREQ(is_fresh(), "");
+  EXPECT_EQ(troubles::Counts()["backup_behind"], warnings) << "it acknowledged nothing meanwhile";
+}
+
+class UntieredPartition : public TieredPartition {
+ protected:
+  UntieredPartition() { configs_.clear(); }
+};
+
+TEST_F(UntieredPartition, ALeadersFirstTailIsIncompleteIfTheIndexGoesWhileItIsCollected) {
+  server::Partition& partition = *cluster_.node(NodeId(1)).FindPartition(
+      cluster_.Metadata()->FindTopic(where_.topic)->partitions.at(0).group);
+  const auto until_chunks_end_at = [&](int64_t offset) {
+    const server::bucket::BucketState& chunks = partition.core().state().chunks();
+    return director_.Await([&] { return chunks.index().end_offset == offset ? "" : "no"; }, 100);
+  };
+  Write({NowMs()}, std::string(2'000, 'x'));
+  ASSERT_TRUE(until_chunks_end_at(1).ok());
+  Write({NowMs()});
+  server::TailSource source(partition.core(), partition.bucket_leader()->uploader);
+  source.BeginTail(/*generation=*/1, NowMs());
+  ASSERT_GT(Call<size_t>([&](auto&, auto reply) { source.ReadRecords(1'000, std::move(reply)); }),
+            0U);
+
+  v1::TakeOverBackupRequest request;
+  request.set_force(true);
+  request.set_upload_again(true);
+  Call<v1::TakeOverBackupResponse>([&](auto& node, auto reply) {
+    node.services().backup().TakeOver(request, std::move(reply));
+  });
+  ASSERT_TRUE(until_chunks_end_at(0).ok());
+  EXPECT_EQ(source.TakeNote(/*erase_ms=*/0).value_or(server::TailNote()).block, "");
+  EXPECT_EQ(source.Claim(/*erase_ms=*/0).complete_ms, 0);
 }
 
 TEST_F(TieredPartition, ASearchByTimeFindsNoDeletedRecordAndTakesFewRequests) {
