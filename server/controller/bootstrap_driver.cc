@@ -80,7 +80,7 @@ void BootstrapDriver::Impl::StartRound() {
   } else {
     const Bytes question = EncodeProbeQuestion(seed_disks.Question());
     for (const NodeId peer : peers) {
-      transport.Call(peer, {kBootstrapProbe, question}, kRoundUs,
+      transport.Call(peer, {kBootstrapProbe, question}, kLongestRoundUs,
                      [weak = weak_from_this(), &executor = executor, of_round = round,
                       from = peer](Result<Bytes> reply) {
                        executor.Post([weak, of_round, from, reply = std::move(reply)] {
@@ -93,7 +93,6 @@ void BootstrapDriver::Impl::StartRound() {
   timer = executor.After(round_us, [weak = weak_from_this()] {
     if (auto self = weak.lock()) self->OnRoundTimer();
   });
-  round_us = std::min(2 * round_us, kRoundUs);
 }
 
 void BootstrapDriver::Impl::OnReply(uint64_t of_round, NodeId from, const Result<Bytes>& reply) {
@@ -122,6 +121,7 @@ void BootstrapDriver::Impl::LearnMembers(const ProbeAnswer& answer) {
 
 void BootstrapDriver::Impl::OnRoundTimer() {
   if (finished) return;
+  round_us = std::min(2 * round_us, decided_round ? std::max(round_us, kRoundUs) : kLongestRoundUs);
   if (!decided_round) DecideRound();
   if (!finished) StartRound();
 }

@@ -57,8 +57,11 @@ class Room {
       const Result<ProbeQuestion> question = DecodeProbeQuestion(call.payload.view());
       ASSERT_TRUE(question.ok()) << question.error();
       const Node& asked = nodes_.at(id);
-      reply(EncodeProbeAnswer(
-          AnswerProbe(asked.store.identity, seed_nodes_, asked.metadata.get(), *question)));
+      const Bytes answer = EncodeProbeAnswer(
+          AnswerProbe(asked.store.identity, seed_nodes_, asked.metadata.get(), *question));
+      if (round_trip_us_ == 0) return reply(answer);
+      executor_.After(round_trip_us_,
+                      [answer, reply = std::move(reply)]() mutable { reply(answer); });
     });
     if (!node.store.identity.IsEmpty()) return;
     node.driver = std::make_unique<BootstrapDriver>(
@@ -112,6 +115,7 @@ class Room {
   const std::vector<SeedNode>& named(int id) { return nodes_.at(id).named; }
   /// Nodes register with this one alone.
   void SetLeader(int id) { leader_ = id; }
+  void SetRoundTrip(int64_t us) { round_trip_us_ = us; }
 
  private:
   struct Node {
@@ -127,8 +131,17 @@ class Room {
   FakeNetwork network_{executor_};
   std::vector<SeedNode> seed_nodes_;
   std::map<int, Node> nodes_;
-  int leader_ = 0;  // 0: whoever is asked
+  int leader_ = 0;             // 0: whoever is asked
+  int64_t round_trip_us_ = 0;  // of a probe
 };
+
+TEST(Bootstrap, SeedNodesThatAreFarApartFindEachOther) {
+  Room room(3);
+  room.SetRoundTrip(3 * BootstrapDriver::kRoundUs);
+  for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
+  room.RunForSeconds(10);
+  for (const int id : {1, 2, 3}) EXPECT_TRUE(room.Bootstrapped(id)) << id;
+}
 
 TEST(Bootstrap, AOneNodeClusterIsBootstrappedAfterListeningForAMoment) {
   Room room(1);
