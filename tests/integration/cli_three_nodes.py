@@ -1,6 +1,7 @@
 """The command line against three nodes: what moves, who leads, who is down. Part of cli_test.py."""
 
 import signal
+import subprocess
 import threading
 
 from tests.integration.cli_harness import NUMBERS, Cli, CliTest
@@ -90,6 +91,24 @@ class ThreeNodesTest(CliTest):
                 self.assertIn(f"node {to} leads partition 0",
                               self.table("partition transfer-leader", name, "0", str(to)))
         self.refused(2, "node 9 is not a voter", "partition", "transfer-leader", name, "0", "9")
+
+    def test_leadership_goes_to_a_node_that_missed_the_first_try(self):
+        self.table("topic create", "late", "--assignment", "1,2,3")
+        self.table("wait", "--caught-up", "late")
+        self.cluster.pause(3)
+        try:
+            self.cluster.run("produce", "late", "--value", "it lacks this", node=1)
+            transfer = [*self.cluster.command(1), "partition", "transfer-leader", "late", "0", "3", "--timeout"]
+            failed = subprocess.run([*transfer, "1.5"], capture_output=True, text=True, timeout=60, check=False)
+            self.assertIn("asked for, but node 1 leads", failed.stderr)
+            command = self.enterContext(subprocess.Popen([*transfer, "50"], stdout=subprocess.PIPE, text=True))
+            with self.assertRaises(subprocess.TimeoutExpired):
+                command.wait(1.5)  # longer than a leader waits for its successor
+        finally:
+            self.cluster.resume(3)
+        self.assertIn("node 3 leads partition 0", command.communicate(timeout=60)[0])
+        self.table("topic delete", "late")
+        self.table("wait", "--caught-up")
 
     def test_partitions_move_and_the_end_is_awaited(self):
         name = self.topic(replicas=1, records=100)

@@ -1,6 +1,7 @@
 // jangada partition list | move | transfer-leader
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "client/cli/balance/moves.h"
@@ -166,21 +167,32 @@ struct TransferOptions {
   int32_t node = 0;
 };
 
-/// The leader takes a moment to hand over: until the new one says that it leads.
+/// The leader takes a moment to hand over: until the new one says that it leads. It gives up where
+/// that one does not catch up within an election timeout, so it is asked again.
 Status TransferLeader(const Context& context, const TransferOptions& options) {
+  constexpr int64_t kAskAgainUs = 2'000'000;  // each try holds the partition's writes back
   const int64_t give_up_us = NowUs() + context.timeout_ms * 1000;
+  const auto left_ms = [give_up_us] { return std::max<int64_t>(1, (give_up_us - NowUs()) / 1000); };
   TRY(context.client.TransferLeadership(options.where, options.node, context.timeout_ms));
+  int64_t asked_us = NowUs();
+  std::optional<PartitionStateView> state;
   const StopSignal stop;
   for (;;) {
-    const int64_t left_ms = std::max<int64_t>(1, (give_up_us - NowUs()) / 1000);
-    TRY_ASSIGN(const PartitionStateView state, DescribePartition(context, options.where, left_ms));
-    if (state.from_leader && state.leader == options.node) break;
+    Result<PartitionStateView> seen = DescribePartition(context, options.where, left_ms());
+    if (!seen.ok() && (!state || seen.error().code != ErrorCode::kTimeout)) return seen.error();
+    if (seen.ok()) state = *std::move(seen);
+    if (state->from_leader && state->leader == options.node) break;
     const std::string present =
-        state.from_leader ? "node " + std::to_string(state.leader) + " leads" : "no node leads";
+        state->from_leader ? "node " + std::to_string(state->leader) + " leads" : "no node leads";
     if (NowUs() >= give_up_us) {
       return Error{ErrorCode::kTimeout, "asked for, but " + present + " " + Shown(options.where) +
                                             " as yet; look again with `jangada partition list " +
                                             options.where.topic + "`"};
+    }
+    if (state->from_leader && NowUs() - asked_us >= kAskAgainUs) {
+      // The next look tells what came of it.
+      (void)context.client.TransferLeadership(options.where, options.node, left_ms());
+      asked_us = NowUs();
     }
     if (!stop.WaitFor(kLookAtPartitionEveryUs / 10)) {
       return Error{ErrorCode::kInternal, "stopped waiting: " + present};
@@ -194,6 +206,9 @@ Command TransferRow() {
   const auto options = std::make_shared<TransferOptions>();
   return {.name = "transfer-leader",
           .about = "Let another replica lead a partition; returns once it does",
+          .more =
+              "The preferred leader takes over again within seconds. To change it for good, "
+              "name the node first in `jangada partition move`.",
           .arguments = {TopicArgument(&options->where.topic),
                         PartitionArgument(&options->where.partition),
                         {.names = "NODE",
