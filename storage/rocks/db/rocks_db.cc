@@ -168,6 +168,8 @@ rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) 
     out->env = NewClaimingEnv(*database.env, options.release_space);
     database.env = out->env.get();
   }
+  // RocksDB logs an error before it makes a missing folder. If this fails, so does Open.
+  if (is_new) database.env->CreateDirIfMissing(DatabaseIn(options)).PermitUncheckedError();
   const bool has_segments = !out->segments->List().empty();
   rocksdb::Status status;
   do {
