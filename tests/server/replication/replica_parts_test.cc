@@ -170,6 +170,17 @@ TEST_F(WriteQueueTest, WritesEndInOrderAndTruncationsAmongThemHold) {
   EXPECT_TRUE(queue_.idle());
 }
 
+TEST_F(WriteQueueTest, ATruncationHoldsAmongWritesThatLeaveAsOne) {
+  storage::GroupWrite vote;
+  vote.hard_state = raft::HardState{2, NodeId(1)};
+  queue_.Push(std::move(vote), {});  // it is in flight alone, so the others gather
+  Push({EntryAt(1, 1), EntryAt(2, 1), EntryAt(3, 1)}, 1);
+  Push({EntryAt(2, 2)}, 2);
+  world_.RunFor(10'000);
+  EXPECT_EQ(done_, (std::vector{1, 2}));
+  EXPECT_EQ(LastOnDisk(), (raft::Position{2, 2}));
+}
+
 TEST_F(WriteQueueTest, TheBacklogIsWhatIsNeitherWrittenNorForgotten) {
   const size_t one = RecordsAt(1).size();
   for (int i = 1; i <= 4; ++i) Push({RecordsAt(static_cast<raft::Index>(i))}, i);
