@@ -17,7 +17,10 @@ namespace {
 /// Of one answer, but for a single larger entry: it shares a connection with votes.
 constexpr size_t kAnswerBytes = 256 << 10;
 constexpr raft::Index kAnswerEntries = 1024;
-constexpr int64_t kAnswerTimeoutUs = 10'000'000;
+/// A silent peer must not keep the search from the others for long: a leader may be waiting for the
+/// entry. So the wait for an answer is a multiple of the pause, and grows from pass to pass.
+constexpr int64_t kPausesPerAnswer = 10;
+constexpr int64_t kLongestAnswerUs = 10'000'000;
 constexpr int64_t kFirstPauseUs = 100'000;
 constexpr int64_t kLongestPauseUs = 2'000'000;
 /// A lost entry comes back only if a disk or a member does.
@@ -155,8 +158,10 @@ void Repairer::AskNext(Search search) {
   auto on_shard = core_.InSession([this, search = std::move(search)](const auto& bytes) mutable {
     if (core_.running()) OnAnswer(std::move(search), bytes);
   });
+  const int64_t timeout_us =
+      std::min(kPausesPerAnswer * std::max(pause_us_, kFirstPauseUs), kLongestAnswerUs);
   core_.context().transport.Call(
-      peer, EncodeRepairRequest(request), kAnswerTimeoutUs,
+      peer, EncodeRepairRequest(request), timeout_us,
       [&shard = core_.executor(), on_shard = std::move(on_shard)](Result<Bytes> bytes) mutable {
         shard.Post([on_shard = std::move(on_shard), bytes = std::move(bytes)]() mutable {
           on_shard(bytes);

@@ -2,6 +2,8 @@
 // what has no sound copy costs only itself.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "server/replication/repair_calls.h"
 #include "server/replication/replica.h"
 #include "storage/record_batch/record_batch.h"
@@ -88,6 +90,15 @@ TEST_F(RepairerTest, ARepairNeedsNoLeader) {
   cluster_.Scrub(follower_);
   ASSERT_TRUE(BecomesSound(follower_));
   EXPECT_EQ(cluster_.Leader(), 0);
+}
+
+TEST_F(RepairerTest, ASilentPeerDelaysARepairByASecond) {
+  cluster_.CutOneWay(std::min(follower_, third_), leader_);  // that one is asked first
+  Rot(leader_, 6);
+  cluster_.Scrub(leader_);
+  const auto is_sound = [this] { return cluster_.store(leader_).rotten(kGroup) == 0; };
+  EXPECT_FALSE(cluster_.RunUntil(is_sound, kSecond / 2));
+  EXPECT_TRUE(cluster_.RunUntil(is_sound, kSecond));
 }
 
 TEST_F(RepairerTest, ADamagedReplicaVotes) {
