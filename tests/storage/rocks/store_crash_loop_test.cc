@@ -101,7 +101,10 @@ class Child {
     const Caller::Entries held = running_.call().Read(workload.group(), workload.range());
     CrashWorkload next = workload;
     const bool was_rewritten = !next.Next().replacements.empty() && held.value() == next.entries();
-    if (was_rewritten) workload = next;
+    // A rewrite that changes nothing leaves no trace, so only the ledger can tell of it.
+    const bool is_told =
+        next.entries() != workload.entries() || next.step() == ledger_.acknowledged[i];
+    if (was_rewritten && is_told) workload = next;
     const int32_t step = workload.step();
     CHECK_GE(step, ledger_.acknowledged[i].load());
     CHECK_LE(step, ledger_.acknowledged[i] + 1);
