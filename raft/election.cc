@@ -193,7 +193,7 @@ void Raft::AfterVote() {
 /// A candidate's own vote counts once it is synced, like everybody's.
 void Raft::CountOwnVote() {
   auto* candidate = std::get_if<CandidateState>(&role_);
-  if (candidate == nullptr || durable_hard_state_ != hard_state_) return;
+  if (candidate == nullptr || !IsHardStateSynced()) return;
   candidate->votes[options_.self] = true;
   AfterVote();
 }
