@@ -304,9 +304,6 @@ void BucketWalk::DeleteOld() {
                                  return one.second.lack == PartitionPoint::Lack::kUploading;
                                });
     if (!awaits_upload) ranges.push_back({tails, bucket::KeyBefore(tails, floor_ms - 1)});
-    // This cluster began a backup of its own, before it was emptied and restored.
-    const Uuid own = context_.metadata.Get()->cluster_id;
-    if (own != backup()) ranges.push_back({bucket::FolderOf(own)});
   }
   RunInLanes(
       context_.home, ranges.size(), 1,
