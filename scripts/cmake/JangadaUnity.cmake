@@ -55,7 +55,7 @@ function(jangada_unity_target target)
   # GCC takes an included file for a header, in which a class may have no member of a type of an anonymous namespace.
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   # It inlines more in a large file, and then doubts the moves of std::variant. Which of them changes with each new file.
-  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>)
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   jangada_unity_files(${target} ${together})
 endfunction()
 
