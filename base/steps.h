@@ -28,6 +28,12 @@
 
 namespace jangada {
 
+/// The outcome of `result` without its value.
+template <class T>
+Status WithoutValue(const Result<T>& result) {
+  return result.ok() ? Status() : Status(result.error());
+}
+
 /// Ends a step. It is a Callback<Status>, and is used once: called, or through one of its methods.
 class Next {
  public:
@@ -35,6 +41,11 @@ class Next {
 
   /// Ends all steps with success.
   void SkipRest() const { End({}); }
+
+  /// A completion that ends the step, and drops its value.
+  auto DroppingValue() const {
+    return [next = *this](const auto& result) { next(WithoutValue(result)); };
+  }
 
   /// A completion that stores its value in `place`, a part of the state, and ends the step.
   template <class Place>

@@ -7,6 +7,7 @@
 
 #include "base/gather.h"
 #include "base/log.h"
+#include "base/steps.h"
 #include "server/backup/catalog.h"
 #include "server/bucket/envelope.h"
 
@@ -24,68 +25,100 @@ void BackupRounds::StartRound() {
   if (!context_.is_current()) return;
   const std::shared_ptr<const BackupState> backup = context_.bucket.backup();
   if (backup != nullptr && backup->generation != last_generation_) written_ = {};
-  if (is_running_) return;
+  if (round_.is_set()) return;
   if (backup == nullptr || backup->is_read_only) {
     problem_.clear();
     return context_.bucket.SetOwnership(Ownership::kReader);
   }
-  is_running_ = true;
-  FindLastGeneration(context_, backup->id,
-                     [this, backup](const Result<uint32_t>& last) { OnGeneration(*backup, last); });
+  struct Round {
+    std::optional<uint32_t> last_generation;
+    bool lacks_date = false;
+    bool has_written = false;
+  };
+  Steps<Round>()
+      .Then([this, backup](Round& round, const Next& next) {
+        FindLastGeneration(context_, backup->id, next.IntoIfFound(round.last_generation));
+      })
+      .Then([this, backup](const Round& round) {
+        return UpdateOwnership(*backup, round.last_generation);
+      })
+      .Then([this, backup](Round& round, const Next& next) {
+        if (is_deposed_) return next.SkipRest();
+        if (unwritten_ && unwritten_->generation == backup->generation) return next();
+        const std::optional<int64_t> date_ms = NextDateMs(*backup);
+        round.lacks_date = !date_ms;
+        date_ms ? Collect(*backup, *date_ms, next) : next.SkipRest();
+      })
+      .Then([this, backup](Round& round, const Next& next) {
+        if (!unwritten_ || unwritten_->generation != backup->generation) return next();
+        round.has_written = true;
+        context_.store().Put(unwritten_->object, context_.executor, next);
+      })
+      .RunAndAnswer([this, hold = round_.Set()](const Result<Round>& round) {
+        hold.Release();
+        if (round.ok() && round->lacks_date) return;
+        const bool goes_on = round.ok() && round->has_written && OnWritten();
+        problem_ = round.ok() ? "" : round.error().message;
+        if (!round.ok()) bucket::NoteTrouble(round.error());
+        if (goes_on) StartRound();
+      });
 }
 
-void BackupRounds::OnGeneration(const BackupState& backup, const Result<uint32_t>& last) {
-  if (!last.ok() && last.error().code != ErrorCode::kNotFound) return EndRound(last.error());
-  if (!last.ok() || *last < backup.generation) {
+Status BackupRounds::UpdateOwnership(const BackupState& backup,
+                                     std::optional<uint32_t> last_generation) {
+  if (!last_generation || *last_generation < backup.generation) {
     context_.bucket.SetOwnership(Ownership::kUnknown);
-    return EndRound(Error{ErrorCode::kFailedPrecondition,
-                          context_.bucket.config().url +
-                              " does not hold this cluster's backup; set object_storage.url back, "
-                              "copy the objects there, or run `jangada bucket take-over "
-                              "--upload-again`"});
+    return Error{ErrorCode::kFailedPrecondition,
+                 context_.bucket.config().url +
+                     " does not hold this cluster's backup; set object_storage.url back, "
+                     "copy the objects there, or run `jangada bucket take-over --upload-again`"};
   }
-  const bool is_deposed = *last > backup.generation;
+  const bool is_deposed = *last_generation > backup.generation;
   if (!std::exchange(is_deposed_, is_deposed) && is_deposed) {
-    log::Warn("the backup has another owner generation={} own={}", *last, backup.generation);
+    log::Warn("the backup has another owner generation={} own={}", *last_generation,
+              backup.generation);
   }
   context_.bucket.SetOwnership(is_deposed ? Ownership::kReader : Ownership::kOwner);
-  if (is_deposed) return EndRound({});
-  if (unwritten_ && unwritten_->generation == backup.generation) return Write();
-  Collect(backup);
+  return {};
 }
 
-void BackupRounds::Collect(const BackupState& backup) {
-  collects_since_us_ = context_.home.NowUs();
+std::optional<int64_t> BackupRounds::NextDateMs(const BackupState& backup) {
   // A restore orders the tails of all nodes by their dates.
-  const std::optional<int64_t> now_ms = context_.date.AgreedNowMs(context_.home);
-  if (!now_ms) {
-    is_running_ = false;
-    return;
-  }
+  const std::optional<int64_t> now_ms = context_.date.AgreedNowMs(context_.executor);
+  if (!now_ms) return std::nullopt;
   const bool went_back = *now_ms < last_date_ms_ - ClusterClock::kFarMs;
   if (std::exchange(last_generation_, backup.generation) != backup.generation || went_back) {
     previous_ms_ = 0;
   }
   last_date_ms_ = went_back ? *now_ms : std::max(*now_ms, last_date_ms_ + 1);
-  const TailOrder order{backup, last_date_ms_,
-                        context_.bucket.tuning().tail_bytes / collectors_.size()};
+  return last_date_ms_;
+}
+
+void BackupRounds::Collect(const BackupState& backup, int64_t date_ms, Callback<Status> done) {
+  collects_since_us_ = context_.executor.NowUs();
+  const TailRequest request{backup, date_ms,
+                            context_.bucket.tuning().tail_bytes / collectors_.size()};
+  auto on_collected = [this, request,
+                       done = std::move(done)](std::vector<ShardTail> parts) mutable {
+    OnCollected(request, std::move(parts));
+    done({});
+  };
   std::vector<Callback<ShardTail>> replies = Gather<ShardTail>(
       collectors_.size(),
-      context_.AtHome<std::vector<ShardTail>>(
-          [this, order](std::vector<ShardTail> parts) { OnCollected(order, std::move(parts)); }));
+      PostedTo<std::vector<ShardTail>>(context_.executor, std::move(on_collected)));
   for (size_t i = 0; i < collectors_.size(); ++i) {
     context_.replicas.hosts()[i]->shard().Post(
-        [&collector = *collectors_[i], order, reply = std::move(replies[i])]() mutable {
-          collector.Collect(order, std::move(reply));
+        [&collector = *collectors_[i], request, reply = std::move(replies[i])]() mutable {
+          collector.Collect(request, std::move(reply));
         });
   }
 }
 
-void BackupRounds::OnCollected(const TailOrder& order, std::vector<ShardTail> parts) {
-  Tail tail{.generation = order.backup.generation, .object = {}, .summary = {order.date_ms}};
+void BackupRounds::OnCollected(const TailRequest& request, std::vector<ShardTail> parts) {
+  Tail tail{.generation = request.backup.generation, .object = {}, .summary = {request.date_ms}};
   TailDirectory directory;
   std::vector<Claim> claims;
-  int64_t needs_from_ms = order.date_ms;
+  int64_t needs_from_ms = request.date_ms;
   bool has_erased = true;
   tail.object.parts.emplace_back();  // the directory
   for (ShardTail& part : parts) {
@@ -103,42 +136,30 @@ void BackupRounds::OnCollected(const TailOrder& order, std::vector<ShardTail> pa
   }
   if (claims.empty()) {
     written_ = tail.summary;
-    return EndRound({});
+    return;
   }
   std::ranges::sort(claims, {}, &Claim::group);
-  WriteClaims(claims, order.date_ms, &directory);
+  WriteClaims(claims, request.date_ms, &directory);
   directory.set_next_group(context_.metadata.IsCurrent() ? context_.metadata.Get()->next_group
                                                          : std::numeric_limits<uint64_t>::max());
   directory.set_needs_from_ms(needs_from_ms);
-  directory.set_erased_ms(has_erased ? order.backup.erase_ms : 0);
-  directory.set_positions_late_ms((context_.home.NowUs() - collects_since_us_) / 1000);
-  directory.set_previous_ms(std::exchange(previous_ms_, order.date_ms));
+  directory.set_erased_ms(has_erased ? request.backup.erase_ms : 0);
+  directory.set_positions_late_ms((context_.executor.NowUs() - collects_since_us_) / 1000);
+  directory.set_previous_ms(std::exchange(previous_ms_, request.date_ms));
   const Bytes& head = tail.object.parts.front() = bucket::Seal(directory.SerializeAsString());
-  const bucket::DatedKey name{order.date_ms, context_.broker.self(), std::ssize(head)};
-  tail.object.key = name.In(bucket::TailsFolder(order.backup.id, order.backup.generation));
+  const bucket::DatedKey name{request.date_ms, context_.broker.self(), std::ssize(head)};
+  tail.object.key = name.In(bucket::TailsFolder(request.backup.id, request.backup.generation));
   unwritten_ = std::move(tail);
-  Write();
 }
 
-void BackupRounds::Write() {
+bool BackupRounds::OnWritten() {
   CHECK(unwritten_.has_value());
-  context_.store().Put(unwritten_->object, context_.home, [this](const Status& put) {
-    if (!put.ok() || !unwritten_) return EndRound(put);
-    // One that had to be tried again is old by now.
-    const bool goes_on = unwritten_->has_more || !problem_.empty();
-    if (unwritten_->generation == context_.bucket.backup()->generation) {
-      written_ = unwritten_->summary;
-    }
-    unwritten_.reset();
-    EndRound({});
-    if (goes_on) StartRound();
-  });
-}
-
-void BackupRounds::EndRound(const Status& status) {
-  is_running_ = false;
-  problem_ = status.ok() ? "" : status.error().message;
-  if (!status.ok()) bucket::NoteTrouble(status.error());
+  // A tail that had to be tried again is old by now.
+  const bool goes_on = unwritten_->has_more || !problem_.empty();
+  if (unwritten_->generation == context_.bucket.backup()->generation)
+    written_ = unwritten_->summary;
+  unwritten_.reset();
+  return goes_on;
 }
 
 }  // namespace jangada::server::backup

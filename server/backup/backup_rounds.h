@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/busy_mark.h"
 #include "server/backup/context.h"
 #include "server/backup/tail_collector.h"
 
@@ -42,16 +43,19 @@ class BackupRounds {
     bool has_more = false;
   };
 
-  void OnGeneration(const BackupState& backup, const Result<uint32_t>& last);
-  void Collect(const BackupState& backup);
-  void OnCollected(const TailOrder& order, std::vector<ShardTail> parts);
-  void Write();
-  void EndRound(const Status& status);
+  Status UpdateOwnership(const BackupState& backup, std::optional<uint32_t> last_generation);
+  /// Of the next tail; nullopt: the nodes have not agreed on the date.
+  std::optional<int64_t> NextDateMs(const BackupState& backup);
+  /// Makes the next tail, unless this node leads nothing.
+  void Collect(const BackupState& backup, int64_t date_ms, Callback<Status> done);
+  void OnCollected(const TailRequest& request, std::vector<ShardTail> parts);
+  /// Whether the next round is to begin at once.
+  bool OnWritten();
 
   const Context& context_;
   std::vector<std::unique_ptr<TailCollector>> collectors_;  // each belongs to its shard
 
-  bool is_running_ = false;
+  BusyMark round_;
   bool is_deposed_ = false;
   std::optional<Tail> unwritten_;
   uint32_t last_generation_ = 0;

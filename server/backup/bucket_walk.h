@@ -18,9 +18,9 @@
 
 namespace jangada::server::backup {
 
-class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
+class BucketWalk {
  public:
-  struct Order {
+  struct Options {
     PointPtr newest;
     /// Null: nothing is deleted. REQUIRES: both points are of the generation that this cluster
     /// owns, and the metadata was confirmed to be current after they were read.
@@ -34,11 +34,10 @@ class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
   };
 
   /// It keeps `progress` up to date, but for its dates and its error.
-  static void Run(const Context& context, Order order, std::shared_ptr<v1::Verification> progress,
-                  Callback<Status> done);
+  static void Run(const Context& context, Options options,
+                  std::shared_ptr<v1::Verification> progress, Callback<Status> done);
 
-  BucketWalk(const Context& context, Order order, std::shared_ptr<v1::Verification> progress,
-             Callback<Status> done);
+  BucketWalk(const Context& context, Options options, std::shared_ptr<v1::Verification> progress);
 
  private:
   using PartitionName = std::pair<Uuid, int32_t>;  // a topic's id, and a number
@@ -48,38 +47,37 @@ class BucketWalk : public std::enable_shared_from_this<BucketWalk> {
     const PartitionPoint* oldest_kept = nullptr;
     bool is_checked = false;
   };
-  using Then = Callback<>;
 
-  const Uuid& backup() const { return order_.newest->query.backup; }
-  /// `then`, unless the step has failed.
-  Callback<Status> OrFail(Then then);
+  const Uuid& backup() const { return options_.newest->query.backup; }
   void AddFault(const std::string& key, const std::string& what, const bucket::Extent* chunk);
 
-  void ListChunks(std::string after);
-  void NextChunk();
-  void EnterPartition(const PartitionName& name, Then then);
+  /// Judges the chunks whose keys sort behind `after`, page by page.
+  void WalkChunks(std::string after, Callback<Status> done);
+  /// Judges the objects of the page, from that one on.
+  void JudgePage(size_t first, Callback<Status> done);
+  void EnterPartition(const PartitionName& name, Callback<Status> done);
   void LeavePartition();
   void Judge(const bucket::ParsedChunkKey& name, const storage::ObjectListing::Object& object);
   bool IsOfPurgedTopic(const bucket::ParsedChunkKey& name) const;
-  void ReadAndDelete(Then then);
+  void ReadAndDelete(Callback<Status> done);
   void ReadChunk(const std::string& key, const bucket::Extent& chunk, Callback<Status> done);
-  void CheckUnlisted(std::map<PartitionName, Known>::iterator next);
-  void ReadTails();
-  void DeleteOld();
+  void CheckUnlisted(std::map<PartitionName, Known>::iterator from, Callback<Status> done);
+  void ReadTails(Callback<Status> done);
+  void DeleteOld(Callback<Status> done);
   /// Deletes the keys of a folder that sort between the two; an empty one is no bound.
   void DeleteAll(const std::string& folder, const std::string& after, const std::string& before,
                  Callback<Status> done);
 
   const Context& context_;
-  const Order order_;
+  const Options options_;
   const std::shared_ptr<v1::Verification> progress_;
-  Callback<Status> done_;
+
   std::map<PartitionName, Known> known_;
   std::set<Uuid> topics_;  // of the two points, and of the cluster
 
   // Of the page of the listing.
   storage::ObjectListing page_;
-  size_t next_ = 0;
+
   std::vector<std::pair<std::string, bucket::Extent>> to_read_;
   std::vector<std::string> to_delete_;
 

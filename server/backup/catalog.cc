@@ -1,11 +1,11 @@
 #include "server/backup/catalog.h"
 
 #include <limits>
-#include <memory>
 #include <string>
 #include <utility>
 
-#include "server/backup/lanes.h"
+#include "base/for_each.h"
+#include "base/steps.h"
 #include "server/bucket/keys.h"
 #include "server/controller/backup_changes.h"
 
@@ -15,6 +15,7 @@ namespace {
 using Listing = Result<storage::ObjectListing>;
 
 constexpr int32_t kMaxBackups = 100;
+constexpr int64_t kAnyDate = std::numeric_limits<int64_t>::max();
 
 std::string OwnId(const Context& context) { return context.metadata.Get()->cluster_id.ToString(); }
 
@@ -32,56 +33,109 @@ void FindLastOwner(const Context& context, const Uuid& backup, const std::string
     done(Error{ErrorCode::kNotFound,
                context.bucket.config().url + " holds no backup " + backup.ToString()});
   };
-  context.store().List({.prefix = bucket::OwnersFolder(backup), .after = after}, context.home,
+  context.store().List({.prefix = bucket::OwnersFolder(backup), .after = after}, context.executor,
                        std::move(on_listed));
 }
 
-/// A folder without an owner is left from a probe, or from a backup that was deleted.
-void KeepOwned(const Context& context, const std::vector<Uuid>& folders,
-               Callback<Result<std::vector<Uuid>>> done) {
-  const auto owned = std::make_shared<std::vector<Uuid>>();
-  const auto check = [&context, folders, owned](size_t i, Callback<Status> checked) {
-    FindLastGeneration(
-        context, folders[i],
-        [owned, id = folders[i],
-         checked = std::move(checked)](const Result<uint32_t>& last) mutable {
-          if (last.ok()) owned->push_back(id);
-          checked(last.ok() || last.error().code == ErrorCode::kNotFound ? Status() : last.error());
-        });
-  };
-  RunInLanes(context.home, folders.size(), 1, check,
-             [owned, done = std::move(done)](const Status& status) mutable {
-               status.ok() ? done(*owned) : done(status.error());
-             });
+/// Whether the owner object of that generation names this cluster.
+void IsOwnGeneration(const Context& context, const Uuid& backup, uint32_t generation,
+                     Callback<Result<bool>> done) {
+  context.store().Get({.key = bucket::OwnerKey(backup, generation)}, context.executor,
+                      [&context, done = std::move(done)](const Result<Bytes>& owner) mutable {
+                        if (!owner.ok()) return done(owner.error());
+                        done(owner->view() == OwnId(context));
+                      });
 }
 
-/// "ID (last written 20 s ago)" for each.
-void DescribeBackups(const Context& context, const std::vector<Uuid>& backups,
-                     Callback<std::string> done) {
-  const auto text = std::make_shared<std::string>();
-  const auto describe = [&context, backups, text](size_t i, Callback<Status> described) {
-    *text += (i == 0 ? "" : ", ") + backups[i].ToString();
-    auto on_generation = [&context, backup = backups[i], text, described = std::move(described)](
-                             const Result<uint32_t>& generation) mutable {
-      if (!generation.ok()) return described({});
-      FindNewest(context, bucket::TailsFolder(backup, *generation),
-                 std::numeric_limits<int64_t>::max(),
-                 [&context, text,
-                  described = std::move(described)](const Result<int64_t>& date_ms) mutable {
-                   if (date_ms.ok() && *date_ms > 0) {
-                     *text += " (last written " +
-                              std::to_string((context.NowMs() - *date_ms) / 1000) + " s ago)";
-                   }
-                   described({});
-                 });
-    };
-    FindLastGeneration(context, backups[i], std::move(on_generation));
+/// The ids among the top directories of the bucket, but for this cluster's own.
+std::vector<Uuid> OtherIdsIn(const Context& context, const storage::ObjectListing& listing) {
+  std::vector<Uuid> ids;
+  for (const storage::ObjectListing::Object& folder : listing.objects) {
+    const std::string name = folder.key.substr(0, folder.key.size() - 1);
+    const std::optional<Uuid> id = Uuid::Parse(name);
+    if (id && name != OwnId(context) && std::ssize(ids) < kMaxBackups) ids.push_back(*id);
+  }
+  return ids;
+}
+
+/// Appends `id` to `owned`, unless it has no owner: then it is left from a probe, or from a backup
+/// that was deleted.
+void AddIfOwned(const Context& context, const Uuid& id, std::vector<Uuid>* owned,
+                Callback<Status> done) {
+  FindLastGeneration(
+      context, id, [id, owned, done = std::move(done)](const Result<uint32_t>& last) mutable {
+        if (last.ok()) owned->push_back(id);
+        done(last.ok() || last.error().code == ErrorCode::kNotFound ? Status() : last.error());
+      });
+}
+
+/// Appends "ID (last written 20 s ago)" to `text`; only the id where the bucket does not say more.
+void DescribeBackup(const Context& context, const Uuid& backup, std::string* text,
+                    Callback<Status> done) {
+  *text += (text->empty() ? "" : ", ") + backup.ToString();
+  Steps<Owner>()
+      .Then([&context, backup](Owner& owner, const Next& next) {
+        FindLastGeneration(context, backup, next.Into(owner.generation));
+      })
+      .Then([&context, backup](Owner& owner, const Next& next) {
+        FindNewest(context, bucket::TailsFolder(backup, owner.generation), kAnyDate,
+                   next.Into(owner.wrote_ms));
+      })
+      .RunAndAnswer([&context, text, done = std::move(done)](const Result<Owner>& owner) mutable {
+        if (owner.ok() && owner->wrote_ms > 0) {
+          const int64_t seconds = (context.NowMs() - owner->wrote_ms) / 1000;
+          *text += " (last written " + std::to_string(seconds) + " s ago)";
+        }
+        done({});
+      });
+}
+
+void ChooseOnlyBackup(const Context& context, Callback<Result<Uuid>> done) {
+  struct Found {
+    std::vector<Uuid> ids;
+    std::string descriptions;
   };
-  RunInLanes(context.home, backups.size(), 1, describe,
-             [text, done = std::move(done)](const Status&) mutable { done(*text); });
+  Steps<Found>()
+      .Then([&context](Found& found, const Next& next) {
+        ListBackups(context, next.Into(found.ids));
+      })
+      .Then([&context](Found& found, const Next& next) {
+        if (found.ids.size() < 2) return next();
+        const auto describe = [&context, &found](size_t i, Callback<Status> described) {
+          DescribeBackup(context, found.ids[i], &found.descriptions, std::move(described));
+        };
+        ForEach(context.executor, found.ids.size(), 1, describe, next);
+      })
+      .RunAndAnswer(std::move(done), [&context](const Found& found) -> Result<Uuid> {
+        if (found.ids.size() == 1) return found.ids.front();
+        const std::string& url = context.bucket.config().url;
+        if (found.ids.empty()) {
+          return Error{ErrorCode::kNotFound,
+                       url + " holds no backup; give object_storage.url the bucket and the " +
+                           "prefix that the former cluster had"};
+        }
+        return Error{
+            ErrorCode::kFailedPrecondition,
+            url + " holds several backups; choose one with --backup: " + found.descriptions};
+      });
 }
 
 }  // namespace
+
+void FindOwner(const Context& context, const Uuid& backup, Callback<Result<Owner>> done) {
+  Steps<Owner>()
+      .Then([&context, backup](Owner& owner, const Next& next) {
+        FindLastGeneration(context, backup, next.Into(owner.generation));
+      })
+      .Then([&context, backup](Owner& owner, const Next& next) {
+        FindNewest(context, bucket::TailsFolder(backup, owner.generation), kAnyDate,
+                   next.Into(owner.wrote_ms));
+      })
+      .Then([&context, backup](Owner& owner, const Next& next) {
+        IsOwnGeneration(context, backup, owner.generation, next.Into(owner.is_this_cluster));
+      })
+      .RunAndAnswer(std::move(done));
+}
 
 void FindLastGeneration(const Context& context, const Uuid& backup,
                         Callback<Result<uint32_t>> done) {
@@ -91,7 +145,7 @@ void FindLastGeneration(const Context& context, const Uuid& backup,
 void FindNewest(const Context& context, const std::string& folder, int64_t until_ms,
                 Callback<Result<int64_t>> done) {
   context.store().List({.prefix = folder, .after = bucket::KeyBefore(folder, until_ms), .limit = 1},
-                       context.home, [done = std::move(done)](const Listing& listing) mutable {
+                       context.executor, [done = std::move(done)](const Listing& listing) mutable {
                          if (!listing.ok()) return done(listing.error());
                          if (listing->objects.empty()) return done(int64_t{0});
                          const auto key = bucket::DatedKey::Parse(listing->objects.front().key);
@@ -115,19 +169,23 @@ void FindRestorable(const Context& context, const Uuid& backup, uint32_t generat
 }
 
 void ListBackups(const Context& context, Callback<Result<std::vector<Uuid>>> done) {
-  context.store().List({.prefix = "", .folders = true}, context.home,
-                       [&context, done = std::move(done)](const Listing& listing) mutable {
-                         if (!listing.ok()) return done(listing.error());
-                         std::vector<Uuid> backups;
-                         for (const storage::ObjectListing::Object& folder : listing->objects) {
-                           const std::string name = folder.key.substr(0, folder.key.size() - 1);
-                           const std::optional<Uuid> id = Uuid::Parse(name);
-                           if (id && name != OwnId(context) && std::ssize(backups) < kMaxBackups) {
-                             backups.push_back(*id);
-                           }
-                         }
-                         KeepOwned(context, backups, std::move(done));
-                       });
+  struct Found {
+    storage::ObjectListing folders;
+    std::vector<Uuid> backups;
+  };
+  Steps<Found>()
+      .Then([&context](Found& found, const Next& next) {
+        context.store().List({.prefix = "", .folders = true}, context.executor,
+                             next.Into(found.folders));
+      })
+      .Then([&context](Found& found, const Next& next) {
+        const std::vector<Uuid> ids = OtherIdsIn(context, found.folders);
+        const auto check = [&context, &found, ids](size_t i, Callback<Status> checked) {
+          AddIfOwned(context, ids[i], &found.backups, std::move(checked));
+        };
+        ForEach(context.executor, ids.size(), 1, check, next);
+      })
+      .RunAndAnswer(std::move(done), [](Found& found) { return std::move(found.backups); });
 }
 
 void ChooseBackup(const Context& context, const std::string& named, Callback<Result<Uuid>> done) {
@@ -140,48 +198,30 @@ void ChooseBackup(const Context& context, const std::string& named, Callback<Res
   if (const auto own = context.bucket.backup(); own && HasRecordTopics(*context.metadata.Get())) {
     return done(own->id);
   }
-  ListBackups(context, [&context, done = std::move(done)](Result<std::vector<Uuid>> ids) mutable {
-    if (!ids.ok()) return done(ids.error());
-    if (ids->size() == 1) return done(ids->front());
-    const std::string& url = context.bucket.config().url;
-    if (ids->empty()) {
-      return done(Error{ErrorCode::kNotFound,
-                        url + " holds no backup; give object_storage.url the bucket and the " +
-                            "prefix that the former cluster had"});
-    }
-    DescribeBackups(context, *ids, [&url, done = std::move(done)](const std::string& all) mutable {
-      done(Error{ErrorCode::kFailedPrecondition,
-                 url + " holds several backups; choose one with --backup: " + all});
-    });
-  });
-}
-
-void IsOwnGeneration(const Context& context, const Uuid& backup, uint32_t generation,
-                     Callback<Result<bool>> done) {
-  context.store().Get({.key = bucket::OwnerKey(backup, generation)}, context.home,
-                      [&context, done = std::move(done)](const Result<Bytes>& owner) mutable {
-                        if (!owner.ok()) return done(owner.error());
-                        done(owner->view() == OwnId(context));
-                      });
+  ChooseOnlyBackup(context, std::move(done));
 }
 
 void ClaimGeneration(const Context& context, const Uuid& backup, uint32_t generation,
                      Callback<Status> done) {
-  auto on_put = [=, &context, done = std::move(done)](const Status& put) mutable {
-    if (put.ok() || put.error().code != ErrorCode::kAlreadyExists) return done(put);
-    IsOwnGeneration(context, backup, generation,
-                    [done = std::move(done)](const Result<bool>& is_own) mutable {
-                      if (!is_own.ok()) return done(is_own.error());
-                      if (*is_own) return done({});
-                      done(Error{ErrorCode::kFailedPrecondition,
-                                 "another cluster has just taken the backup over; stop it, or "
-                                 "use that one"});
-                    });
-  };
-  context.store().Put({.key = bucket::OwnerKey(backup, generation),
-                       .parts = {Bytes(OwnId(context))},
-                       .if_absent = true},
-                      context.home, std::move(on_put));
+  Steps<bool>()
+      .Then([&context, backup, generation](const Next& next) {
+        context.store().Put({.key = bucket::OwnerKey(backup, generation),
+                             .parts = {Bytes(OwnId(context))},
+                             .if_absent = true},
+                            context.executor, [next](const Status& put) {
+                              if (put.ok()) return next.SkipRest();
+                              next(put.error().code == ErrorCode::kAlreadyExists ? Status() : put);
+                            });
+      })
+      .Then([&context, backup, generation](bool& is_own, const Next& next) {
+        IsOwnGeneration(context, backup, generation, next.Into(is_own));
+      })
+      .Then([](bool is_own) -> Status {
+        if (is_own) return {};
+        return Error{ErrorCode::kFailedPrecondition,
+                     "another cluster has just taken the backup over; stop it, or use that one"};
+      })
+      .Run(std::move(done));
 }
 
 }  // namespace jangada::server::backup

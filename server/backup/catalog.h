@@ -4,13 +4,23 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "server/backup/context.h"
 
 namespace jangada::server::backup {
 
+/// The cluster that owns a backup.
+struct Owner {
+  uint32_t generation = 0;
+  int64_t wrote_ms = 0;  // the date of its newest tail; 0: it has written none
+  bool is_this_cluster = false;
+};
+
 /// kNotFound: the bucket has no owner object of that backup.
+void FindOwner(const Context& context, const Uuid& backup, Callback<Result<Owner>> done);
+/// Only the owner's generation, in one request. kNotFound.
 void FindLastGeneration(const Context& context, const Uuid& backup,
                         Callback<Result<uint32_t>> done);
 
@@ -31,8 +41,4 @@ void ChooseBackup(const Context& context, const std::string& named, Callback<Res
 /// Creates the owner object, or finds that this cluster has. kFailedPrecondition: another one has.
 void ClaimGeneration(const Context& context, const Uuid& backup, uint32_t generation,
                      Callback<Status> done);
-/// Whether the owner object of that generation names this cluster.
-void IsOwnGeneration(const Context& context, const Uuid& backup, uint32_t generation,
-                     Callback<Result<bool>> done);
-
 }  // namespace jangada::server::backup

@@ -1,10 +1,12 @@
-// What the parts of the backup use of their node. Unless they say otherwise they run on `home`, the
+// What the parts of the backup use of their node. Unless they say otherwise they run on the
 // controller's executor, and live until it has stopped.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 
+#include "base/posted_to.h"
 #include "server/broker/local_broker.h"
 #include "server/bucket/bucket.h"
 
@@ -15,7 +17,7 @@ inline constexpr int64_t kBarrierUs = 10'000'000;
 
 struct Context {  // all outlive the parts
   bucket::Bucket& bucket;
-  Executor& home;
+  Executor& executor;
   ReplicaManager& replicas;
   LocalBroker& broker;
   Transport& transport;
@@ -27,18 +29,16 @@ struct Context {  // all outlive the parts
   std::function<bool()> leads_controller = {};
 
   storage::ObjectStore& store() const { return bucket.store(); }
-  int64_t NowMs() const { return date.NowMs(home); }
+  int64_t NowMs() const { return date.NowMs(executor); }
 
-  /// `done`, called from any thread, runs on `home`.
-  template <class T>
-  Callback<T> AtHome(Callback<T> done) const {
-    return [&executor = home, done = std::move(done)](T value) mutable {
-      executor.Post(
-          [value = std::move(value), done = std::move(done)]() mutable { done(std::move(value)); });
-    };
-  }
+  /// Commits a change of the backup's state in the controller's log.
   void Submit(BackupChange change, Callback<Status> done) const {
-    broker.Submit(request::ChangeBackup{{}, std::move(change)}, AtHome(std::move(done)));
+    broker.Submit(request::ChangeBackup{{}, std::move(change)},
+                  PostedTo(executor, std::move(done)));
+  }
+  /// Ends once this node's metadata holds all that was decided before the call.
+  void AwaitCurrentMetadata(Callback<Status> done) const {
+    broker.AwaitCurrentMetadata(kBarrierUs, PostedTo(executor, std::move(done)));
   }
 };
 

@@ -6,7 +6,7 @@
 #include "base/gather.h"
 #include "server/backup/cluster_report.h"
 #include "server/backup/node_report.h"
-#include "server/backup/restore_orders.h"
+#include "server/backup/restore_requests.h"
 #include "server/backup/verifier.h"
 
 namespace jangada::server {
@@ -38,29 +38,31 @@ Error ShuttingDown() {
 }  // namespace
 
 struct LocalBackup::Parts {
-  Parts(const backup::Context& its_context, backup::BackupSteward::AskNodes ask_nodes)
-      : context(its_context), steward(context, std::move(ask_nodes)) {}
+  Parts(const backup::Context& its_context, backup::BackupCoordinator::AskNodes ask_nodes)
+      : context(its_context), coordinator(context, std::move(ask_nodes)) {}
 
-  backup::ReportSources sources() const { return {context, first_look, rounds, steward, restore}; }
+  backup::ReportSources sources() const {
+    return {context, discovery, rounds, coordinator, restore};
+  }
 
   const backup::Context context;
-  backup::FirstLook first_look{context};
+  backup::BackupDiscovery discovery{context};
   backup::BackupRounds rounds{context};
-  backup::BackupSteward steward;
+  backup::BackupCoordinator coordinator;
   backup::RestoreDriver restore{context};
   backup::Verifier verifier{context};
-  int64_t punctual_ms = 0;  // see NoteTroubles
+  int64_t last_complete_ms = 0;  // see NoteTroubles
 };
 
-LocalBackup::LocalBackup(Surroundings surroundings)
-    : around_(std::move(surroundings)), home_(around_.replicas.controller_host().shard()) {
-  report_.set_node(around_.broker.self().value());
-  if (around_.bucket == nullptr) return;
-  report_.set_url(around_.bucket->config().url);
+LocalBackup::LocalBackup(NodeParts node)
+    : node_(std::move(node)), executor_(node_.replicas.controller_host().shard()) {
+  report_.set_node(node_.broker.self().value());
+  if (node_.bucket == nullptr) return;
+  report_.set_url(node_.bucket->config().url);
   parts_ = std::make_unique<Parts>(
-      backup::Context{*around_.bucket, home_, around_.replicas, around_.broker, around_.transport,
-                      around_.metadata, around_.date, around_.workers, around_.is_current,
-                      around_.leads_controller},
+      backup::Context{*node_.bucket, executor_, node_.replicas, node_.broker, node_.transport,
+                      node_.metadata, node_.date, node_.workers, node_.is_current,
+                      node_.leads_controller},
       std::bind_front(&LocalBackup::AskNodes, this));
 }
 
@@ -71,14 +73,14 @@ LocalBackup::~LocalBackup() = default;
 void LocalBackup::Start() {
   if (parts_ == nullptr || is_stopped_) return;
   is_started_ = true;
-  parts_->punctual_ms = parts_->context.NowMs();
+  parts_->last_complete_ms = parts_->context.NowMs();
   ArmTimer(0);
 }
 
 void LocalBackup::Stop() {
   is_stopped_ = true;
-  home_.Cancel(timer_);
-  if (around_.bucket != nullptr) around_.bucket->uploads().Stop();
+  timer_.Cancel();
+  if (node_.bucket != nullptr) node_.bucket->uploads().Stop();
   for (auto& [id, answer] : std::exchange(operators_, {})) answer();
 }
 
@@ -87,35 +89,34 @@ void LocalBackup::OnMetadata(const ClusterMetadata& before, const ClusterMetadat
   const bool has_first_topic = now.backup == nullptr && before.next_group != now.next_group;
   if (before.backup == now.backup && !has_first_topic) return;
   if (before.backup == nullptr || (before.backup->IsRestoring() && !now.backup->IsRestoring())) {
-    parts_->punctual_ms = parts_->context.NowMs();
+    parts_->last_complete_ms = parts_->context.NowMs();
   }
   round_at_us_ = 0;
   ArmTimer(0);
 }
 
 void LocalBackup::ArmTimer(int64_t delay_us) {
-  home_.Cancel(timer_);
-  timer_ = home_.After(delay_us, [this] { Tick(); });
+  timer_.Start(delay_us, [this] { Tick(); });
 }
 
 void LocalBackup::Tick() {
-  const int64_t now_us = home_.NowUs();
+  const int64_t now_us = executor_.NowUs();
   const bool is_round = now_us >= round_at_us_;
-  // While the node stood still it acknowledged nothing, and others led its partitions.
-  if (is_round && round_at_us_ > 0) parts_->punctual_ms += (now_us - round_at_us_) / 1000;
-  if (is_round) round_at_us_ = now_us + (around_.bucket->config().interval_ms * 1000);
-  const std::shared_ptr<const BackupState> backup = around_.bucket->backup();
+  // While the node was paused it acknowledged nothing, and others led its partitions.
+  if (is_round && round_at_us_ > 0) parts_->last_complete_ms += (now_us - round_at_us_) / 1000;
+  if (is_round) round_at_us_ = now_us + (node_.bucket->config().interval_ms * 1000);
+  const std::shared_ptr<const BackupState> backup = node_.bucket->backup();
   const bool is_restoring = backup != nullptr && backup->IsRestoring();
   ArmTimer(is_restoring ? std::min(kShortTickUs, round_at_us_ - now_us) : round_at_us_ - now_us);
-  parts_->restore.Work();
-  parts_->steward.Work();
+  parts_->restore.Poll();
+  parts_->coordinator.Poll();
   if (!is_round) return;
-  parts_->first_look.Work();
+  parts_->discovery.Poll();
   parts_->rounds.StartRound();
   MakeReport([this](const v1::NodeBackup& report) {
     // A report has no date while a new leader of the controller writes its first image.
-    parts_->punctual_ms = std::max(parts_->punctual_ms, report.complete_ms());
-    backup::NoteTroubles(parts_->sources(), report, parts_->punctual_ms);
+    parts_->last_complete_ms = std::max(parts_->last_complete_ms, report.complete_ms());
+    backup::NoteTroubles(parts_->sources(), report, parts_->last_complete_ms);
   });
 }
 
@@ -123,9 +124,9 @@ void LocalBackup::Tick() {
 
 void LocalBackup::MakeReport(Callback<v1::NodeBackup> done) {
   if (parts_ == nullptr) {
-    return done(BareReport(around_.broker.self(), "it has no object_storage.url"));
+    return done(BareReport(node_.broker.self(), "it has no object_storage.url"));
   }
-  const std::shared_ptr<const BackupState> backup = around_.bucket->backup();
+  const std::shared_ptr<const BackupState> backup = node_.bucket->backup();
   auto on_shards = [this, done = std::move(done)](const std::vector<v1::NodeBackup>& all) mutable {
     v1::NodeBackup report = backup::ReportOfNode(parts_->sources(), all);
     {
@@ -134,11 +135,11 @@ void LocalBackup::MakeReport(Callback<v1::NodeBackup> done) {
     }
     done(std::move(report));
   };
-  around_.replicas.AskAllShards<v1::NodeBackup>(
+  node_.replicas.AskAllShards<v1::NodeBackup>(
       [is_restoring = backup != nullptr && backup->IsRestoring()](ShardReplicas& host) {
         return backup::ReportOfShard(host, is_restoring);
       },
-      parts_->context.AtHome<std::vector<v1::NodeBackup>>(std::move(on_shards)));
+      PostedTo<std::vector<v1::NodeBackup>>(executor_, std::move(on_shards)));
 }
 
 v1::NodeBackup LocalBackup::Report() const {
@@ -149,7 +150,7 @@ v1::NodeBackup LocalBackup::Report() const {
 bool LocalBackup::IsCall(const PeerCall& call) { return call.method == kReportMethod; }
 
 void LocalBackup::AnswerPeer(Callback<Result<Bytes>> reply) {
-  home_.Post([this, reply = std::move(reply)]() mutable {
+  executor_.Post([this, reply = std::move(reply)]() mutable {
     MakeReport([reply = std::move(reply)](const v1::NodeBackup& report) mutable {
       reply(Bytes(report.SerializeAsString()));
     });
@@ -157,49 +158,45 @@ void LocalBackup::AnswerPeer(Callback<Result<Bytes>> reply) {
 }
 
 void LocalBackup::AskNodes(Callback<std::vector<v1::NodeBackup>> done) {
-  const ClusterMetadataPtr metadata = around_.metadata.Get();
-  std::vector<NodeId> nodes{around_.broker.self()};
+  const ClusterMetadataPtr metadata = node_.metadata.Get();
+  std::vector<NodeId> nodes{node_.broker.self()};
   for (const auto& [id, node] : metadata->nodes) {
     const bool can_answer =
         metadata->feature_level >= kBucketFeatureLevel && !node.disk_id.IsZero();
-    if (id != around_.broker.self() && can_answer) nodes.push_back(id);
+    if (id != node_.broker.self() && can_answer) nodes.push_back(id);
   }
   std::ranges::sort(nodes);
   std::vector<Callback<v1::NodeBackup>> replies =
       Gather<v1::NodeBackup>(nodes.size(), std::move(done));
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (nodes[i] == around_.broker.self()) {
+    if (nodes[i] == node_.broker.self()) {
       MakeReport(std::move(replies[i]));
       continue;
     }
-    auto on_answer = [&home = home_, node = nodes[i],
-                      reply = std::move(replies[i])](const Result<Bytes>& answer) mutable {
-      home.Post([report = ReportIn(node, answer), reply = std::move(reply)]() mutable {
-        reply(std::move(report));
-      });
-    };
-    around_.transport.Call(nodes[i], {kReportMethod, {}}, kReportTimeoutUs, std::move(on_answer));
+    auto on_answer = [node = nodes[i], reply = PostedTo(executor_, std::move(replies[i]))](
+                         const Result<Bytes>& answer) mutable { reply(ReportIn(node, answer)); };
+    node_.transport.Call(nodes[i], {kReportMethod, {}}, kReportTimeoutUs, std::move(on_answer));
   }
 }
 
 // ---- operators ----
 
 void LocalBackup::Describe(Callback<Result<v1::DescribeBackupResponse>> done) {
-  home_.Post([this, done = std::move(done)]() mutable {
+  executor_.Post([this, done = std::move(done)]() mutable {
     if (is_stopped_) return done(ShuttingDown());
     auto describe = [this, done = std::move(done)](std::vector<v1::NodeBackup> nodes) mutable {
-      done(backup::DescribeCluster(*around_.metadata.Get(), std::move(nodes),
+      done(backup::DescribeCluster(*node_.metadata.Get(), std::move(nodes),
                                    parts_ != nullptr && parts_->rounds.is_deposed(),
-                                   around_.date.NowMs(home_)));
+                                   node_.date.NowMs(executor_)));
     };
-    if (parts_ == nullptr && around_.metadata.Get()->backup == nullptr) return describe({});
+    if (parts_ == nullptr && node_.metadata.Get()->backup == nullptr) return describe({});
     AskNodes(std::move(describe));
   });
 }
 
 template <class T>
 void LocalBackup::Serve(Callback<Result<T>> done, Callback<Callback<Result<T>>> serve) {
-  home_.Post([this, done = std::move(done), serve = std::move(serve)]() mutable {
+  executor_.Post([this, done = std::move(done), serve = std::move(serve)]() mutable {
     if (is_stopped_) return done(ShuttingDown());
     if (parts_ == nullptr) {
       return done(Error{ErrorCode::kFailedPrecondition,
@@ -255,12 +252,13 @@ void LocalBackup::TakeOver(v1::TakeOverBackupRequest request,
 
 void LocalBackup::Erase(Callback<Result<v1::EraseBackupResponse>> done) {
   Serve<v1::EraseBackupResponse>(std::move(done), [this](auto answer) {
-    const std::shared_ptr<const BackupState> backup = around_.bucket->backup();
+    const std::shared_ptr<const BackupState> backup = node_.bucket->backup();
     if (backup != nullptr && (backup->is_read_only || parts_->rounds.is_deposed())) {
       return answer(Error{ErrorCode::kFailedPrecondition,
                           "this cluster does not own its backup; erase at the cluster that does"});
     }
-    const std::optional<int64_t> now_ms = parts_->context.date.AgreedNowMs(parts_->context.home);
+    const std::optional<int64_t> now_ms =
+        parts_->context.date.AgreedNowMs(parts_->context.executor);
     if (!now_ms) {
       return answer(Error{ErrorCode::kUnavailable,
                           "this node has not compared its clock with most others yet; try again"});

@@ -1,4 +1,4 @@
-// LocalBackup: the backup on one node. It keeps the time for its parts, reports on them, and serves
+// LocalBackup: the backup on one node. It polls its parts, reports on them, and serves
 // operators. A node without a bucket has one too, which only says so.
 //
 // Threads: the BackupAdmin calls and AnswerPeer from any; the rest on the controller's executor.
@@ -11,6 +11,7 @@
 #include <mutex>
 #include <optional>
 
+#include "base/timer.h"
 #include "server/backup/backup_admin.h"
 #include "server/broker/local_broker.h"
 
@@ -22,7 +23,7 @@ class Bucket;
 
 class LocalBackup final : public BackupAdmin {
  public:
-  struct Surroundings {      // all outlive the backup
+  struct NodeParts {         // all outlive the backup
     bucket::Bucket* bucket;  // null: the node has none
     ReplicaManager& replicas;
     LocalBroker& broker;
@@ -34,7 +35,7 @@ class LocalBackup final : public BackupAdmin {
     std::function<bool()> leads_controller;
   };
 
-  explicit LocalBackup(Surroundings surroundings);
+  explicit LocalBackup(NodeParts node);
   ~LocalBackup() override;
 
   /// Once the metadata is current.
@@ -68,13 +69,13 @@ class LocalBackup final : public BackupAdmin {
   void MakeReport(Callback<v1::NodeBackup> done);
   void AskNodes(Callback<std::vector<v1::NodeBackup>> done);
 
-  const Surroundings around_;
-  Executor& home_;
+  const NodeParts node_;
+  Executor& executor_;
   std::unique_ptr<Parts> parts_;  // null without a bucket
 
   bool is_started_ = false;
   bool is_stopped_ = false;
-  Executor::TimerId timer_ = 0;
+  Timer timer_{executor_};
   int64_t round_at_us_ = 0;
   std::map<uint64_t, Callback<>> operators_;  // each answers one that waits with kShuttingDown
   uint64_t last_operator_ = 0;

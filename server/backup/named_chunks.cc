@@ -18,7 +18,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
         named_(std::move(named)),
         done_(std::move(done)) {}
 
-  void Next() {
+  void Continue() {
     while (!logs_.empty()) {
       const std::vector<bucket::Extent>& extents = logs_.back()->extents;
       const auto next = std::ranges::upper_bound(extents, offset_, {}, &bucket::Extent::end_offset);
@@ -29,7 +29,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
         Take(*next);
       } else {
         return context_.bucket.reader().FindChunk(
-            logs_.back(), offset_, nullptr, context_.home,
+            logs_.back(), offset_, nullptr, context_.executor,
             [self = shared_from_this(), page = *next](const auto& found) {
               self->OnFound(page, found);
             });
@@ -47,11 +47,11 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void OnFound(const bucket::Extent& page, const Result<std::optional<bucket::Extent>>& found) {
     if (!found.ok() && found.error().code != ErrorCode::kDataCorrupt) return done_(found.error());
     if (!found.ok()) {
-      named_.turn.reset();
+      named_.version.reset();
       named_.damage = found.error().message;
     }
     Take((found.ok() ? *found : std::nullopt).value_or(page));
-    Next();
+    Continue();
   }
 
   const Context& context_;
@@ -74,10 +74,10 @@ void FindNamedChunks(const Context& context, const std::string& folder, uint32_t
     logs.push_back(
         std::make_shared<const bucket::RemoteLog>(bucket::RemoteLog{folder, rewrite->extents}));
   }
-  NamedChunks named{.turn = std::tuple(generation, partition.term, state.serial())};
+  NamedChunks named{.version = bucket::IndexVersion(generation, partition.term, state.serial())};
   std::make_shared<Walk>(context, std::move(logs), partition.log_start_offset, std::move(named),
                          std::move(done))
-      ->Next();
+      ->Continue();
 }
 
 }  // namespace jangada::server::backup

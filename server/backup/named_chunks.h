@@ -4,7 +4,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <tuple>
 
 #include "server/backup/context.h"
 #include "server/backup/restore_point.h"
@@ -14,15 +13,15 @@ namespace jangada::server::backup {
 struct NamedChunks {
   /// Of the index, and of the rewrite under way.
   std::map<bucket::ChunkId, bucket::Extent> chunks = {};
-  /// Where the partition stood; nullopt: not known, or a page could not be read.
-  std::optional<std::tuple<uint32_t, uint64_t, uint64_t>> turn = {};
+  /// Of the partition's index; nullopt: not known, or a page could not be read.
+  std::optional<bucket::IndexVersion> version = {};
   std::string damage = {};  // of a page
 
-  /// Whether neither this index nor any later one names the chunk. One that was begun at an earlier
-  /// turn can no longer join, and one that has left never comes back. So the answer holds however
-  /// old the index is.
+  /// Whether neither this index nor any later one names the chunk. A chunk that was begun at an
+  /// earlier version can no longer join, and one that has left never comes back. So the answer
+  /// holds however old the index is.
   bool IsDead(const bucket::ChunkId& id) const {
-    return turn && id.Turn() < *turn && !chunks.contains(id);
+    return version && id.index_version() < *version && !chunks.contains(id);
   }
 };
 

@@ -90,25 +90,27 @@ v1::NodeBackup ReportOfNode(const ReportSources& sources,
   report.set_uploads(bucket.ownership() == bucket::Ownership::kOwner);
   for (const v1::NodeBackup& shard : shards) AddShard(shard, &report);
   const int64_t complete_ms = sources.rounds.complete_ms();
-  report.set_complete_ms(std::min(complete_ms, sources.steward.imaged_ms().value_or(complete_ms)));
+  report.set_complete_ms(
+      std::min(complete_ms, sources.coordinator.imaged_ms().value_or(complete_ms)));
   report.set_incomplete_partitions(
       std::max(0, report.partitions() - sources.rounds.complete_partitions()));
   for (const GroupId group : sources.restore.restored_coordinators()) {
     report.add_restored_groups(group.value());
   }
   // The last one wins: it is the nearest to the cause.
-  for (const std::string* problem : {&sources.steward.problem(), &sources.rounds.problem(),
-                                     &sources.first_look.problem(), &sources.restore.problem()}) {
+  for (const std::string* problem : {&sources.coordinator.problem(), &sources.rounds.problem(),
+                                     &sources.discovery.problem(), &sources.restore.problem()}) {
     if (!problem->empty()) report.set_problem(*problem);
   }
   AddUse(bucket, &report);
-  if (sources.steward.last_sweep().began_ms() > 0) {
-    *report.mutable_last_sweep() = sources.steward.last_sweep();
+  if (sources.coordinator.last_sweep().began_ms() > 0) {
+    *report.mutable_last_sweep() = sources.coordinator.last_sweep();
   }
   return report;
 }
 
-void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t punctual_ms) {
+void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report,
+                  int64_t last_complete_ms) {
   const Context& context = sources.context;
   const std::shared_ptr<const BackupState> backup = context.bucket.backup();
   if (backup != nullptr && backup->IsRestoring()) return;
@@ -122,7 +124,7 @@ void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, in
         {ErrorCode::kDataCorrupt,
          "the last sweep found " + std::to_string(report.last_sweep().fault_count())});
   }
-  const int64_t behind_ms = context.NowMs() - punctual_ms;
+  const int64_t behind_ms = context.NowMs() - last_complete_ms;
   const int64_t allowed_ms =
       std::max(kLeastBehindMs, kRoundsBehind * context.bucket.config().interval_ms);
   if (report.partitions() == 0 || behind_ms <= allowed_ms) return troubles::End(kBehind);

@@ -4,9 +4,9 @@
 #include <cstdint>
 
 #include "jangada/v1/backup.pb.h"
+#include "server/backup/backup_coordinator.h"
+#include "server/backup/backup_discovery.h"
 #include "server/backup/backup_rounds.h"
-#include "server/backup/backup_steward.h"
-#include "server/backup/first_look.h"
 #include "server/backup/restore_driver.h"
 
 namespace jangada::server::backup {
@@ -16,15 +16,16 @@ v1::NodeBackup ReportOfShard(ShardReplicas& host, bool is_restoring);
 
 struct ReportSources {
   const Context& context;
-  const FirstLook& first_look;
+  const BackupDiscovery& discovery;
   const BackupRounds& rounds;
-  const BackupSteward& steward;
+  const BackupCoordinator& coordinator;
   const RestoreDriver& restore;
 };
 v1::NodeBackup ReportOfNode(const ReportSources& sources,
                             const std::vector<v1::NodeBackup>& shards);
 
-/// `punctual_ms`: the last date up to which its part was complete, or else when it began.
-void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report, int64_t punctual_ms);
+/// `last_complete_ms`: the last date up to which its part was complete, or else when it began.
+void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report,
+                  int64_t last_complete_ms);
 
 }  // namespace jangada::server::backup

@@ -1,9 +1,12 @@
 #include "server/backup/point_loader.h"
 
 #include <deque>
+#include <functional>
 #include <optional>
 #include <utility>
 
+#include "base/steps.h"
+#include "server/backup/catalog.h"
 #include "server/backup/point_builder.h"
 #include "server/backup/prefetcher.h"
 #include "server/bucket/envelope.h"
@@ -29,16 +32,12 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
     context_.store().List({.prefix = folder,
                            .after = bucket::KeyBefore(folder, query().until_ms),
                            .limit = kImagesToTry},
-                          context_.home, Step(&PointLoader::OnImagesListed));
+                          context_.executor,
+                          std::bind_front(&PointLoader::OnImagesListed, shared_from_this()));
   }
 
  private:
   const PointQuery& query() const { return point_.query; }
-
-  template <class T>
-  Callback<Result<T>> Step(void (PointLoader::*step)(const Result<T>&)) {
-    return [self = shared_from_this(), step](const Result<T>& value) { ((*self).*step)(value); };
-  }
 
   // ---- the image ----
 
@@ -50,8 +49,8 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
   void ReadImage() {
     if (!listed_.empty()) {
-      return context_.store().Get({.key = listed_.front().key}, context_.home,
-                                  Step(&PointLoader::OnImage));
+      return context_.store().Get({.key = listed_.front().key}, context_.executor,
+                                  std::bind_front(&PointLoader::OnImage, shared_from_this()));
     }
     if (!point_.faults.empty()) return done_(bucket::DamagedObject(point_.faults.front().key));
     done_(Error{ErrorCode::kNotFound, "the backup has no list of topics from that moment"});
@@ -83,7 +82,7 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
   void BeginPass() {
     pass_ = point_;
     builder_ = std::make_unique<PointBuilder>(&pass_);
-    prefetcher_ = std::make_unique<Prefetcher>(context_.store(), context_.home);
+    prefetcher_ = std::make_unique<Prefetcher>(context_.store(), context_.executor);
     tails_.clear();
     ListTails(bucket::KeyBefore(TailsFolder(), query().until_ms));
   }
@@ -93,8 +92,8 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
   }
 
   void ListTails(std::string after) {
-    context_.store().List({.prefix = TailsFolder(), .after = std::move(after)}, context_.home,
-                          Step(&PointLoader::OnTailsListed));
+    context_.store().List({.prefix = TailsFolder(), .after = std::move(after)}, context_.executor,
+                          std::bind_front(&PointLoader::OnTailsListed, shared_from_this()));
   }
 
   void OnTailsListed(const Result<storage::ObjectListing>& listing) {
@@ -112,7 +111,7 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
   void ReadTail() {
     if (tails_.empty() && !next_page_.empty()) return ListTails(next_page_);
     if (tails_.empty() || !builder_->Needs(tails_.front().name.date_ms)) return EndPass();
-    prefetcher_->Next(Step(&PointLoader::OnTail));
+    prefetcher_->Next(std::bind_front(&PointLoader::OnTail, shared_from_this()));
   }
 
   void OnTail(const Result<Bytes>& head) {
@@ -158,6 +157,23 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
 void LoadPoint(const Context& context, const PointQuery& query, Callback<Result<PointPtr>> done) {
   std::make_shared<PointLoader>(context, query, std::move(done))->Start();
+}
+
+void LoadLatestPoint(const Context& context, const PointQuery& query,
+                     Callback<Result<PointPtr>> done) {
+  struct Found {
+    PointQuery query;
+    PointPtr point = {};
+  };
+  Steps<Found>({query})
+      .Then([&context, query](Found& found, const Next& next) {
+        FindRestorable(context, query.backup, query.generation, query.until_ms,
+                       next.Into(found.query.generation));
+      })
+      .Then([&context](Found& found, const Next& next) {
+        LoadPoint(context, found.query, next.Into(found.point));
+      })
+      .RunAndAnswer(std::move(done), [](const Found& found) { return found.point; });
 }
 
 }  // namespace jangada::server::backup

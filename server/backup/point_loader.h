@@ -13,5 +13,8 @@ using PointPtr = std::shared_ptr<const RestorePoint>;
 
 /// kNotFound: the generation has no image up to that date.
 void LoadPoint(const Context& context, const PointQuery& query, Callback<Result<PointPtr>> done);
+/// The same from the last generation, up to the query's, that had an image by that date.
+void LoadLatestPoint(const Context& context, const PointQuery& query,
+                     Callback<Result<PointPtr>> done);
 
 }  // namespace jangada::server::backup

@@ -15,11 +15,11 @@ namespace {
 constexpr size_t kDownloadsAtOnce = 8;
 constexpr int64_t kPauseUs = 2'000'000;
 
-constexpr troubles::Trouble kStands{.kind = "restore_stands",
-                                    .severity = troubles::Severity::kWarning,
-                                    .what = "failed to restore partitions",
-                                    .impact = "they serve no client until that succeeds",
-                                    .next = "see `jangada bucket status`"};
+constexpr troubles::Trouble kStalled{.kind = "restore_stands",
+                                     .severity = troubles::Severity::kWarning,
+                                     .what = "failed to restore partitions",
+                                     .impact = "they serve no client until that succeeds",
+                                     .next = "see `jangada bucket status`"};
 
 }  // namespace
 
@@ -27,8 +27,8 @@ const PartitionPoint& RestoreDriver::PointOf(GroupId group) const {
   return point_->partitions.at(Former(group));
 }
 
-void RestoreDriver::Work() {
-  if (is_looking_) return;
+void RestoreDriver::Poll() {
+  if (polling_.is_set()) return;
   const std::shared_ptr<const BackupState> backup = context_.bucket.backup();
   const bool is_restoring = backup != nullptr && backup->IsRestoring();
   const RestoreState restore = is_restoring ? backup->restore.value_or(restore_) : restore_;
@@ -38,33 +38,33 @@ void RestoreDriver::Work() {
     restored_coordinators_.clear();
     problem_.clear();
   }
-  if (!is_restoring || context_.home.NowUs() < pause_until_us_) return;
+  if (!is_restoring || context_.executor.NowUs() < pause_until_us_) return;
   restore_ = restore;
-  is_looking_ = true;
+
   if (point_ == nullptr) return Load(*backup);
+  auto on_shards = [this,
+                    hold = polling_.Set()](const std::vector<std::vector<Waiting>>& of_shards) {
+    hold.Release();
+    std::vector<Waiting> waiting;
+    for (const auto& some : of_shards) waiting.insert(waiting.end(), some.begin(), some.end());
+    OnWaiting(waiting);
+  };
   context_.replicas.AskAllShards<std::vector<Waiting>>(
       [point = point_, restore = restore_](ShardReplicas& host) {
         return FindWaiting(host, *point, restore);
       },
-      context_.AtHome<std::vector<std::vector<Waiting>>>(
-          [this](const std::vector<std::vector<Waiting>>& of_shards) {
-            is_looking_ = false;
-            std::vector<Waiting> waiting;
-            for (const auto& some : of_shards)
-              waiting.insert(waiting.end(), some.begin(), some.end());
-            OnWaiting(waiting);
-          }));
+      PostedTo<std::vector<std::vector<Waiting>>>(context_.executor, std::move(on_shards)));
 }
 
 void RestoreDriver::Load(const BackupState& backup) {
   LoadPoint(context_,
             {backup.id, restore_.source_generation, restore_.until_ms, restore_.positions_ms},
-            [this](const Result<PointPtr>& point) {
-              is_looking_ = false;
+            [this, hold = polling_.Set()](const Result<PointPtr>& point) {
+              hold.Release();
               if (!point.ok()) return OnFailed(point.error());
               point_ = *point;
               problem_.clear();
-              Work();
+              Poll();
             });
 }
 
@@ -115,30 +115,30 @@ void RestoreDriver::OnFailed(const Error& error) {
   if (error.code == ErrorCode::kDataCorrupt) {
     problem_ += "; put it back, or apply the plan again with --skip-damaged";
   }
-  troubles::Note(kStands, problem_);
-  pause_until_us_ = context_.home.NowUs() + kPauseUs;
+  troubles::Note(kStalled, problem_);
+  pause_until_us_ = context_.executor.NowUs() + kPauseUs;
 }
 
 // ---- single groups ----
 
-void RestoreDriver::WithRestorer(GroupId group, raft::Term term, Order order,
+void RestoreDriver::WithRestorer(GroupId group, raft::Term term, RestorerCall call,
                                  Callback<Status> done) {
   ShardReplicas& host = context_.replicas.HostOf(group);
-  host.shard().Post([&host, group, term, order = std::move(order),
-                     done = context_.AtHome(std::move(done))]() mutable {
+  host.shard().Post([&host, group, term, call = std::move(call),
+                     done = PostedTo(context_.executor, std::move(done))]() mutable {
     Partition* partition = host.FindPartition(group);
     Restorer* restorer = partition == nullptr ? nullptr : partition->restorer();
     if (restorer == nullptr || restorer->is_busy() || partition->replica().status().term != term) {
       return done(Error{ErrorCode::kNotLeader, "the partition's leader has changed"});
     }
-    order(*restorer, std::move(done));
+    call(*restorer, std::move(done));
   });
 }
 
 void RestoreDriver::WriteOffsets(GroupId group) {
   if (restored_coordinators_.contains(group)) return;
   busy_.insert(group);
-  Callback<Status> done = context_.AtHome<Status>([this, group](const Status& written) {
+  Callback<Status> done = PostedTo<Status>(context_.executor, [this, group](const Status& written) {
     busy_.erase(group);
     if (written.ok()) restored_coordinators_.insert(group);
   });
@@ -164,7 +164,7 @@ void RestoreDriver::Download(const Waiting& partition) {
       },
       [this, group = partition.group](const Status& downloaded) {
         busy_.erase(group);
-        downloaded.ok() ? Work() : OnFailed(downloaded.error());
+        downloaded.ok() ? Poll() : OnFailed(downloaded.error());
       });
 }
 
@@ -197,7 +197,7 @@ void RestoreDriver::BeginPass(std::map<GroupId, raft::Term> partitions) {
     last_ms = std::max(last_ms, PointOf(group).last_piece_ms);
   }
   in_pass_.merge(partitions);
-  prefetcher_.emplace(context_.store(), context_.home);
+  prefetcher_.emplace(context_.store(), context_.executor);
   const std::string folder = bucket::TailsFolder(point_->query.backup, point_->query.generation);
   for (const RestorePoint::Tail& tail : point_->tails) {
     if (tail.name.date_ms < first_ms || tail.name.date_ms > last_ms) continue;
@@ -218,7 +218,7 @@ void RestoreDriver::ReplayNext() {
     const bucket::DatedKey name = tails_.front();
     tails_.pop_front();
     if (tail.ok()) return Replay(name, *tail);
-    if (tail.error().code == ErrorCode::kNotFound) return ReplayNext();  // Finish will tell
+    if (tail.error().code == ErrorCode::kNotFound) return ReplayNext();  // Finish reports it
     OnFailed(tail.error());
     EndPass();
   });

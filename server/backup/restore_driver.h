@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/busy_mark.h"
 #include "server/backup/point_loader.h"
 #include "server/backup/prefetcher.h"
 
@@ -21,11 +23,11 @@ class RestoreDriver {
   explicit RestoreDriver(const Context& context) : context_(context) {}
 
   /// Call it often during a restore, and once after it.
-  void Work();
+  void Poll();
 
   /// The coordinators whose offsets this node has written.
   const std::set<GroupId>& restored_coordinators() const { return restored_coordinators_; }
-  /// Why the restore stands; empty: it does not.
+  /// Why the restore is stalled; empty: it is not.
   const std::string& problem() const { return problem_; }
 
  private:
@@ -35,7 +37,7 @@ class RestoreDriver {
     raft::Term term = 0;
     enum class Need : uint8_t { kOffsets, kDownload, kTails } need = Need::kTails;
   };
-  using Order = Callback<Restorer&, Callback<Status>>;
+  using RestorerCall = Callback<Restorer&, Callback<Status>>;
 
   GroupId Former(GroupId group) const { return GroupId(group.value() - restore_.group_shift); }
   const PartitionPoint& PointOf(GroupId group) const;
@@ -46,7 +48,7 @@ class RestoreDriver {
   void WriteOffsets(GroupId group);
   void Download(const Waiting& partition);
   /// `done` on this executor; kNotLeader unless the partition is still led in that term.
-  void WithRestorer(GroupId group, raft::Term term, Order order, Callback<Status> done);
+  void WithRestorer(GroupId group, raft::Term term, RestorerCall call, Callback<Status> done);
 
   void BeginPass(std::map<GroupId, raft::Term> partitions);
   void ReplayNext();
@@ -58,7 +60,7 @@ class RestoreDriver {
   const Context& context_;
   RestoreState restore_;
   PointPtr point_;
-  bool is_looking_ = false;
+  BusyMark polling_;
   std::set<GroupId> busy_;  // with a download or with offsets
   std::set<GroupId> restored_coordinators_;
   size_t last_ready_ = 0;

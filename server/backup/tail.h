@@ -1,4 +1,4 @@
-// Tails: the objects in which a node says, every few seconds, how the groups stand that it leads.
+// Tails: the objects in which a node records, every few seconds, the state of the groups it leads.
 // They are the commit points of the backup: a restore trusts no chunk that a tail does not name.
 // The format never changes silently: docs/storage-format.md. Pure.
 #pragma once

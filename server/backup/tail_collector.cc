@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
-#include "server/backup/lanes.h"
+#include "base/for_each.h"
 #include "server/partition/bucket/bucket_leader.h"
 
 namespace jangada::server::backup {
@@ -21,9 +21,9 @@ BucketLeader* TailCollector::LeaderOf(const Led& led) const {
   return leader != nullptr && leader->term == led.term ? leader : nullptr;
 }
 
-void TailCollector::Collect(const TailOrder& order, Callback<ShardTail> done) {
-  if (order.backup.generation != order_.backup.generation) offsets_.clear();
-  order_ = order;
+void TailCollector::Collect(const TailRequest& request, Callback<ShardTail> done) {
+  if (request.backup.generation != request_.backup.generation) offsets_.clear();
+  request_ = request;
   led_.clear();
   bytes_ = 0;
   has_more_ = false;
@@ -33,14 +33,14 @@ void TailCollector::Collect(const TailOrder& order, Callback<ShardTail> done) {
     BucketLeader* leader = partition == nullptr ? nullptr : partition->bucket_leader();
     if (leader == nullptr) continue;
     led_.push_back({group, leader->term});
-    leader->tails.BeginTail(order.backup.generation, order.date_ms);
-    leader->uploader.OnRound(order.backup);
+    leader->tails.BeginTail(request.backup.generation, request.date_ms);
+    leader->uploader.OnRound(request.backup);
     leader->trimmer.OnRound();
     if (leader->tails.HasRecords()) readers.push_back(led_.back());
   }
   std::ranges::rotate(readers, std::ranges::lower_bound(readers, first_reader_, {}, &Led::group));
   const size_t count = readers.size();
-  RunInLanes(
+  ForEach(
       host_.shard(), count, kPartitionsAtOnce,
       [this, readers = std::move(readers)](size_t i, Callback<Status> read) {
         ReadRecords(readers[i], std::move(read));
@@ -56,11 +56,11 @@ void TailCollector::Collect(const TailOrder& order, Callback<ShardTail> done) {
 void TailCollector::ReadRecords(const Led& led, Callback<Status> done) {
   BucketLeader* leader = LeaderOf(led);
   if (leader == nullptr || !leader->tails.HasRecords()) return done({});
-  if (bytes_ >= order_.max_bytes) {
+  if (bytes_ >= request_.max_bytes) {
     if (!std::exchange(has_more_, true)) first_reader_ = led.group;
     return done({});
   }
-  leader->tails.ReadRecords(std::min(kReadBytes, order_.max_bytes - bytes_),
+  leader->tails.ReadRecords(std::min(kReadBytes, request_.max_bytes - bytes_),
                             [this, led, done = std::move(done)](size_t bytes) mutable {
                               bytes_ += bytes;
                               bytes == 0 ? done({}) : ReadRecords(led, std::move(done));
@@ -71,7 +71,7 @@ void TailCollector::AddPartitions(ShardTail* tail) const {
   for (const Led& led : led_) {
     BucketLeader* leader = LeaderOf(led);
     if (leader == nullptr) continue;
-    if (std::optional<TailNote> note = leader->tails.TakeNote(order_.backup.erase_ms)) {
+    if (std::optional<TailNote> note = leader->tails.TakeNote(request_.backup.erase_ms)) {
       TailDirectory::PartitionNote* to = tail->notes.add_partitions();
       to->set_group(led.group.value());
       to->set_term(led.term);
@@ -89,7 +89,7 @@ void TailCollector::AddPartitions(ShardTail* tail) const {
         tail->pieces.emplace_back(std::move(note->block));
       }
     }
-    const TailClaim claim = leader->tails.Claim(order_.backup.erase_ms);
+    const TailClaim claim = leader->tails.Claim(request_.backup.erase_ms);
     tail->claims.push_back({led.group, led.term, claim.complete_ms});
     tail->needs_from_ms = std::min(tail->needs_from_ms, claim.needs_from_ms);
     tail->has_erased = tail->has_erased && claim.has_erased;
@@ -98,18 +98,18 @@ void TailCollector::AddPartitions(ShardTail* tail) const {
 }
 
 void TailCollector::AddCoordinators(ShardTail* tail) {
-  const std::optional<RestoreState>& restore = order_.backup.restore;
+  const std::optional<RestoreState>& restore = request_.backup.restore;
   if (restore && !restore->has_offsets) return;
-  const int64_t erase_ms = order_.backup.erase_ms;
-  const int64_t repeat_before_ms = std::max(order_.date_ms - bucket_.config().chunk_age_ms,
-                                            erase_ms <= order_.date_ms ? erase_ms : 0);
+  const int64_t erase_ms = request_.backup.erase_ms;
+  const int64_t repeat_before_ms = std::max(request_.date_ms - bucket_.config().chunk_age_ms,
+                                            erase_ms <= request_.date_ms ? erase_ms : 0);
   std::map<GroupId, OffsetNotes> before = std::exchange(offsets_, {});
   for (const GroupId group : host_.Groups()) {
     const groups::Coordinator* coordinator = host_.FindCoordinator(group);
     if (coordinator == nullptr || !coordinator->replica().IsReadyLeader()) continue;
     OffsetNotes& notes = offsets_[group] = std::move(before[group]);
-    notes.Write(group, *coordinator, order_.date_ms, repeat_before_ms, &tail->notes);
-    tail->claims.push_back({group, coordinator->replica().status().term, order_.date_ms});
+    notes.Write(group, *coordinator, request_.date_ms, repeat_before_ms, &tail->notes);
+    tail->claims.push_back({group, coordinator->replica().status().term, request_.date_ms});
     tail->needs_from_ms = std::min(tail->needs_from_ms, notes.needs_from_ms());
   }
 }

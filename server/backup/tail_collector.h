@@ -15,7 +15,7 @@
 
 namespace jangada::server::backup {
 
-struct TailOrder {
+struct TailRequest {
   BackupState backup;
   int64_t date_ms = 0;
   size_t max_bytes = 0;  // of records, about
@@ -36,7 +36,7 @@ class TailCollector {
   TailCollector(ShardReplicas& host, const bucket::Bucket& bucket) : host_(host), bucket_(bucket) {}
 
   /// One at a time.
-  void Collect(const TailOrder& order, Callback<ShardTail> done);
+  void Collect(const TailRequest& request, Callback<ShardTail> done);
 
  private:
   struct Led {
@@ -56,7 +56,7 @@ class TailCollector {
   GroupId first_reader_;  // the first that a full tail left out
 
   // Of the tail under way.
-  TailOrder order_;
+  TailRequest request_;
   std::vector<Led> led_;
   size_t bytes_ = 0;
   bool has_more_ = false;

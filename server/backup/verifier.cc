@@ -1,7 +1,9 @@
 #include "server/backup/verifier.h"
 
 #include <algorithm>
+#include <memory>
 
+#include "base/steps.h"
 #include "server/backup/bucket_walk.h"
 #include "server/backup/catalog.h"
 
@@ -9,35 +11,40 @@ namespace jangada::server::backup {
 
 const v1::Verification& Verifier::Verify(const v1::VerifyBackupRequest& request) {
   const bool is_running = progress_->began_ms() > 0 && progress_->ended_ms() == 0;
-  if (!request.start() || is_running) return *progress_;
-  progress_->Clear();
-  progress_->set_began_ms(context_.NowMs());
-  const std::shared_ptr<const BackupState> own = context_.bucket.backup();
-  ChooseBackup(context_, own ? own->id.ToString() : "",
-               [this, reads = !request.quick()](const Result<Uuid>& backup) {
-                 if (!backup.ok()) return End(backup.error());
-                 FindLastGeneration(context_, *backup,
-                                    [this, reads, id = *backup](const Result<uint32_t>& last) {
-                                      last.ok() ? Check(id, *last, reads) : End(last.error());
-                                    });
-               });
+  if (request.start() && !is_running) Start(!request.quick());
   return *progress_;
 }
 
-void Verifier::Check(const Uuid& backup, uint32_t last_generation, bool reads_records) {
-  const int64_t until_ms = context_.NowMs() + ClusterClock::kFarMs;
-  const auto on_point = [this, reads_records](const Result<PointPtr>& point) {
-    if (!point.ok()) return End(point.error());
-    BucketWalk::Run(
-        context_,
-        {.newest = *point, .reads_records = reads_records, .fault = FindLostImage(**point)},
-        progress_, [this](const Status& walked) { End(walked); });
+void Verifier::Start(bool reads_records) {
+  progress_->Clear();
+  progress_->set_began_ms(context_.NowMs());
+  struct Found {
+    PointQuery query;
+    PointPtr point;
   };
-  FindRestorable(context_, backup, last_generation, until_ms,
-                 [=, this](const Result<uint32_t>& generation) {
-                   if (!generation.ok()) return End(generation.error());
-                   LoadPoint(context_, {backup, *generation, until_ms}, on_point);
-                 });
+  Steps<Found>()
+      .Then([this](Found& found, const Next& next) {
+        const std::shared_ptr<const BackupState> own = context_.bucket.backup();
+        ChooseBackup(context_, own ? own->id.ToString() : "", next.Into(found.query.backup));
+      })
+      .Then([this](Found& found, const Next& next) {
+        FindLastGeneration(context_, found.query.backup, next.Into(found.query.generation));
+      })
+      .Then([this](Found& found, const Next& next) {
+        found.query.until_ms = context_.NowMs() + ClusterClock::kFarMs;
+        LoadLatestPoint(context_, found.query, next.Into(found.point));
+      })
+      .Then([this, reads_records](const Found& found, const Next& next) {
+        BucketWalk::Run(context_,
+                        {.newest = found.point,
+                         .reads_records = reads_records,
+                         .fault = FindLostImage(*found.point)},
+                        progress_, next);
+      })
+      .Run([this](const Status& status) {
+        progress_->set_ended_ms(context_.NowMs());
+        if (!status.ok()) progress_->set_error(status.error().message);
+      });
 }
 
 /// An image follows a new topic within a round, unless uploads fail.
@@ -49,11 +56,6 @@ std::optional<RestorePoint::Fault> Verifier::FindLostImage(const RestorePoint& p
   }
   return RestorePoint::Fault{bucket::ImagesFolder(point.query.backup, point.query.generation),
                              "lacks the image with the newest topics"};
-}
-
-void Verifier::End(const Status& status) {
-  progress_->set_ended_ms(context_.NowMs());
-  if (!status.ok()) progress_->set_error(status.error().message);
 }
 
 }  // namespace jangada::server::backup

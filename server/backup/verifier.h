@@ -15,13 +15,12 @@ class Verifier {
  public:
   explicit Verifier(const Context& context) : context_(context) {}
 
-  /// Starts one if the request says so and none runs. Answers how the last one stands.
+  /// Starts one if the request says so and none runs. Returns the progress of the last one.
   const v1::Verification& Verify(const v1::VerifyBackupRequest& request);
 
  private:
-  void Check(const Uuid& backup, uint32_t last_generation, bool reads_records);
+  void Start(bool reads_records);
   std::optional<RestorePoint::Fault> FindLostImage(const RestorePoint& point) const;
-  void End(const Status& status);
 
   const Context& context_;
   const std::shared_ptr<v1::Verification> progress_ = std::make_shared<v1::Verification>();

@@ -16,6 +16,6 @@ target_link_libraries(jangada_bucket_objects PUBLIC ${Protobuf_LIBRARIES})
 
 jangada_library(jangada_bucket
   SOURCES block.cc bucket.cc bucket_state.cc chunk.cc chunk_index.cc chunk_reader.cc envelope.cc keys.cc range_cache.cc
-    upload_line.cc
+    upload_limiter.cc
   PUBLIC jangada_cluster jangada_storage jangada_workers
   PRIVATE jangada_bucket_objects)

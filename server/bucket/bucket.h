@@ -1,13 +1,15 @@
-// Bucket: what the partitions of a node share of its object storage: the store, one cache, one line
-// of uploads, and the knowledge whether this cluster may write. Any thread.
+// Bucket: what the partitions of a node share of its object storage: the store, one cache, the
+// limits of uploads, and the knowledge whether this cluster may write. Any thread.
 #pragma once
 
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <utility>
 
 #include "server/bucket/chunk_reader.h"
-#include "server/bucket/upload_line.h"
+#include "server/bucket/upload_limiter.h"
 #include "server/cluster/backup_state.h"
 #include "server/cluster/metadata_cache.h"
 #include "server/config/config.h"
@@ -55,7 +57,7 @@ class Bucket {
   int64_t min_chunk_bytes() const { return context_.config.chunk_bytes / 4; }
   storage::ObjectStore& store() const { return context_.store; }
   ChunkReader& reader() { return reader_; }
-  UploadLine& uploads() { return uploads_; }
+  UploadLimiter& uploads() { return uploads_; }
 
   /// nullptr: there is none, as far as this node knows.
   std::shared_ptr<const BackupState> backup() const { return context_.metadata.Get()->backup; }
@@ -65,11 +67,20 @@ class Bucket {
  private:
   const Context context_;
   ChunkReader reader_;
-  UploadLine uploads_;
+  UploadLimiter uploads_;
   std::atomic<Ownership> ownership_ = Ownership::kUnknown;
 };
 
-/// Tells the operator of an error that the bucket has caused.
+/// Reports an error that the bucket has caused to the operator.
 void NoteTrouble(const Error& error);
+
+/// `done`, after a failure was reported.
+template <class T>
+Callback<Result<T>> NotingTrouble(Callback<Result<T>> done) {
+  return [done = std::move(done)](Result<T> answer) mutable {
+    if (!answer.ok()) NoteTrouble(answer.error());
+    done(std::move(answer));
+  };
+}
 
 }  // namespace jangada::server::bucket

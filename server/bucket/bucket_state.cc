@@ -19,10 +19,11 @@ void BucketState::Apply(const BucketCommand& command, const LogPoints& log) {
   const bool is_all_local = local_start_ <= log.log_start_offset;
   switch (command.kind) {
     case Kind::kAddChunk:
-      if (command.chunk && TakeTurn(*command.chunk, log)) AddChunk(command, *command.chunk, log);
+      if (command.chunk && AdvanceVersion(*command.chunk, log))
+        AddChunk(command, *command.chunk, log);
       return;
     case Kind::kReplaceFront:
-      if (!command.chunk || !TakeTurn(*command.chunk, log)) return;
+      if (!command.chunk || !AdvanceVersion(*command.chunk, log)) return;
       if (command.chunk->end_offset <= log.log_start_offset || index_.extents.empty()) return;
       index_.ReplaceFront(*command.chunk);
       index_.erased_ms = command.erased_ms;
@@ -48,7 +49,7 @@ void BucketState::Apply(const BucketCommand& command, const LogPoints& log) {
   }
 }
 
-bool BucketState::TakeTurn(const Extent& chunk, const LogPoints& log) {
+bool BucketState::AdvanceVersion(const Extent& chunk, const LogPoints& log) {
   if (chunk.id.term != log.term || chunk.id.serial != serial_) return false;
   ++serial_;
   return true;
@@ -108,7 +109,7 @@ void BucketState::Forget(int64_t log_start_offset) {
 void BucketState::Trim(int64_t log_start_offset, int64_t high_watermark) {
   if (!is_unused()) {
     missed_ += std::max<int64_t>(0, log_start_offset - index_.end_offset);
-    // No later chunk would end the turn of one that failed, and may lie in the bucket.
+    // A failed upload may have left a chunk. No later one will come to make it stale for the sweep.
     if (log_start_offset >= high_watermark) ++serial_;
   }
   index_.Trim(log_start_offset);

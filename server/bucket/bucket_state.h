@@ -86,8 +86,8 @@ class BucketState {
   friend bool operator==(const BucketState&, const BucketState&) = default;
 
  private:
-  /// Whether the chunk was begun at the present point. Afterwards no other one was.
-  bool TakeTurn(const Extent& chunk, const LogPoints& log);
+  /// Raises the index's version if the chunk was begun at the present one. False: it is stale.
+  bool AdvanceVersion(const Extent& chunk, const LogPoints& log);
   void AddChunk(const BucketCommand& command, const Extent& chunk, const LogPoints& log);
   void EndRestore(const BucketCommand& command, const LogPoints& log);
   void Repeat(const BucketCommand& command, const LogPoints& log);

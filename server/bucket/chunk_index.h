@@ -12,6 +12,9 @@
 
 namespace jangada::server::bucket {
 
+/// The version of a partition's index: generation, term and serial number. It never goes back.
+using IndexVersion = std::tuple<uint32_t, uint64_t, uint64_t>;
+
 /// Names a chunk within its partition.
 struct ChunkId {
   uint32_t generation = 0;  // of the backup
@@ -19,8 +22,8 @@ struct ChunkId {
   uint64_t serial = 0;      // BucketState::serial() when that leader began it
   int64_t date_ms = 0;
 
-  /// A chunk can join an index only while the partition is at this point, which never goes back.
-  auto Turn() const { return std::tuple(generation, term, serial); }
+  /// The chunk can join an index only while that has this version.
+  IndexVersion index_version() const { return {generation, term, serial}; }
   static void Fields(auto& m, auto& v) { v(m.generation), v(m.term), v(m.serial), v(m.date_ms); }
   friend auto operator<=>(const ChunkId&, const ChunkId&) = default;
 };

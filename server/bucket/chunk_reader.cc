@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/posted_to.h"
 #include "server/bucket/block.h"
 #include "server/bucket/keys.h"
 
@@ -12,15 +13,6 @@ namespace {
 
 constexpr size_t kBlocksAhead = 3;
 constexpr int64_t kAnyTime = std::numeric_limits<int64_t>::min();
-
-template <class T>
-Callback<T> PostedTo(Executor& executor, Callback<T> done) {
-  return [&executor, done = std::move(done)](T answer) mutable {
-    executor.Post([answer = std::move(answer), done = std::move(done)]() mutable {
-      done(std::move(answer));
-    });
-  };
-}
 
 RemoteRecords RecordsFrom(const std::vector<raft::Entry>& block, const Footer& footer,
                           int64_t offset, size_t max_bytes) {

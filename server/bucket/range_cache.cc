@@ -42,7 +42,7 @@ void RangeCache::Read(Name name, int64_t size, Decoder decode, Done done) {
   }
   if (found == slots_.end()) {
     found = slots_.emplace(name, Slot{.size = size, .decode = std::move(decode)}).first;
-    line_.push_back(std::move(name));
+    queue_.push_back(std::move(name));
   }
   if (done) {
     found->second.waiting.push_back(std::move(done));
@@ -52,9 +52,9 @@ void RangeCache::Read(Name name, int64_t size, Decoder decode, Done done) {
 }
 
 void RangeCache::DownloadNext() {
-  while (!line_.empty() && downloading_bytes_ <= max_bytes_ / 4) {
-    const Name name = std::move(line_.front());
-    line_.pop_front();
+  while (!queue_.empty() && downloading_bytes_ <= max_bytes_ / 4) {
+    const Name name = std::move(queue_.front());
+    queue_.pop_front();
     const int64_t size = slots_.at(name).size;
     downloading_bytes_ += static_cast<size_t>(size);
     store_.Get({name.first, storage::ByteRange{name.second, size}}, executor_,

@@ -1,6 +1,6 @@
 // RangeCache: the footers and blocks of chunks that a node has read lately, decoded and checked.
-// Readers of one range share one download, which goes on when they have left. Downloads wait in
-// line, so that the ranges under way take a quarter of the cache's size at most. On one executor.
+// Readers of one range share one download, which goes on when they have left. Downloads are
+// queued, so that the ranges under way take a quarter of the cache's size at most. On one executor.
 #pragma once
 
 #include <atomic>
@@ -37,9 +37,9 @@ class RangeCache {
       : store_(store), executor_(executor), workers_(workers), max_bytes_(max_bytes) {}
 
   void ReadFooter(const std::string& key, const Extent& extent, Done done);
-  /// Without `done` it only reads ahead, and does so only if no reader waits for its turn.
+  /// Without `done` it only reads ahead, and does so only if no download is queued.
   void ReadBlock(const std::string& key, const Footer::Block& block, Done done);
-  bool has_room() const { return line_.empty() && downloading_bytes_ < max_bytes_ / 4; }
+  bool has_room() const { return queue_.empty() && downloading_bytes_ < max_bytes_ / 4; }
 
   /// Any thread.
   size_t bytes() const { return bytes_; }
@@ -67,7 +67,7 @@ class RangeCache {
   const size_t max_bytes_;
 
   std::map<Name, Slot> slots_;
-  std::deque<Name> line_;
+  std::deque<Name> queue_;
   std::list<Name> by_use_;  // of the cached ranges, the least recently used first
   size_t downloading_bytes_ = 0;
   size_t waiting_ = 0;  // readers, of all slots

@@ -111,7 +111,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
 }
 
 void NodeServices::AssembleBackup(Workers* workers) {
-  backup_ = std::make_unique<LocalBackup>(LocalBackup::Surroundings{
+  backup_ = std::make_unique<LocalBackup>(LocalBackup::NodeParts{
       .bucket = bucket_.get(),
       .replicas = *replicas_,
       .broker = *broker_,

@@ -7,7 +7,7 @@ jangada_library(jangada_partition
           lost_batches.cc lost_markers.cc producer_expiry.cc records_end.cc retention.cc trimmer.cc
           cleaning_survey.cc compaction_state.cc compactor.cc dirt_gauge.cc
           bucket/chunk_retention.cc bucket/chunk_upload.cc bucket/local_trimmer.cc bucket/restorer.cc
-          bucket/settled_batches.cc bucket/tail_source.cc bucket/tiered_log.cc bucket/uploader.cc
+          bucket/committed_batches.cc bucket/tail_source.cc bucket/tiered_log.cc bucket/uploader.cc
           queues/acquirer.cc queues/backlog_watch.cc queues/batch_window.cc queues/bucket_detour.cc queues/courier.cc
           queues/dead_letters.cc queues/delivery_table.cc queues/excerpts.cc queues/parcel.cc queues/partition_queues.cc
           queues/queue_leader.cc queues/queue_states.cc queues/redriver.cc queues/settle_journal.cc queues/unpacked_batch.cc

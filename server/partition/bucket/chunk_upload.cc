@@ -1,9 +1,12 @@
 #include "server/partition/bucket/chunk_upload.h"
 
 #include <algorithm>
-#include <type_traits>
+#include <functional>
+#include <memory>
 #include <utility>
 
+#include "base/posted_to.h"
+#include "base/steps.h"
 #include "server/bucket/block.h"
 #include "server/bucket/bucket.h"
 #include "server/bucket/chunk.h"
@@ -38,34 +41,44 @@ void AddRecords(const bucket::RemoteRecords& records, const Dating& dating,
 
 class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
  public:
-  ChunkUpload(const PartitionCore& core, std::weak_ptr<bool> leadership, const ChunkOrder& order,
-              Callback<Result<ChunkOutcome>> done)
-      : core_(core), leadership_(std::move(leadership)), order_(order), done_(std::move(done)) {}
+  ChunkUpload(const PartitionCore& core, Lifetime::Watch leadership, const ChunkRequest& request)
+      : core_(core), leadership_(std::move(leadership)), request_(request) {}
 
-  void Start() {
-    const int64_t most = bucket_.config().chunk_bytes;
-    max_bytes_ = std::clamp(2 * order_.expected_bytes, most / 16, most);
-    bucket_.uploads().Await(static_cast<size_t>(max_bytes_), core_.executor(),
-                            Step(&ChunkUpload::Begin));
+  void Run(Callback<Result<ChunkOutcome>> done) {
+    const std::shared_ptr<ChunkUpload> self = shared_from_this();
+    Steps()
+        .While(leadership_)
+        .Then(std::bind_front(&ChunkUpload::AcquirePermit, self))
+        .Then(std::bind_front(&ChunkUpload::BeginChunk, self))
+        .Then(std::bind_front(&ChunkUpload::ReadRecords, self))
+        .Then(std::bind_front(&ChunkUpload::Put, self))
+        .Then(std::bind_front(&ChunkUpload::Propose, self))
+        .Run([self, done = std::move(done)](const Status& status) mutable {
+          self->permit_.reset();
+          status.ok() ? done(self->outcome_) : done(status.error());
+        });
   }
 
  private:
-  template <class Argument, class T = std::decay_t<Argument>>
-  Callback<T> Step(void (ChunkUpload::*step)(Argument)) {
-    return [self = shared_from_this(), step](T value) {
-      if (!self->leadership_.expired()) ((*self).*step)(std::forward<Argument>(value));
-    };
+  void AcquirePermit(const Next& next) {
+    const int64_t most = bucket_.config().chunk_bytes;
+    max_bytes_ = std::clamp(2 * request_.expected_bytes, most / 16, most);
+    bucket_.uploads().Acquire(static_cast<size_t>(max_bytes_), core_.executor(),
+                              [this, next](bucket::UploadLimiter::Permit permit) {
+                                permit_ = std::move(permit);
+                                next();
+                              });
   }
 
-  void Begin(bucket::UploadLine::Room room) {
-    room_ = std::move(room);
+  void BeginChunk(const Next& next) {
     const std::shared_ptr<const BackupState> backup = bucket_.backup();
-    if (backup == nullptr || bucket_.ownership() != bucket::Ownership::kOwner) return End({});
-    // The index is about to be dropped, which its last chunk tells.
+    if (backup == nullptr || bucket_.ownership() != bucket::Ownership::kOwner)
+      return next.SkipRest();
+    // The index is about to be dropped, as its last chunk shows.
     const std::vector<bucket::Extent>& extents = state_.chunks().index().extents;
     if (!extents.empty() && extents.back().id.generation < backup->first_generation &&
         !state_.has_remote_records()) {
-      return End({});
+      return next.SkipRest();
     }
     const bucket::ChunkId id{.generation = backup->generation,
                              .term = core_.replica().status().term,
@@ -74,98 +87,84 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
     key_ = bucket::ChunkKey(
         bucket::PartitionFolder(backup->id, core_.options().topic_id, core_.where().partition), id);
     command_.delete_horizon = state_.compaction().points().delete_horizon;
-    command_.erased_ms = order_.erased_ms;
-    next_ = order_.replaces ? state_.log_start_offset() : state_.chunks().growing().end_offset;
-    end_ = order_.replaces ? order_.replaces->end_offset : state_.last_stable_offset();
-    if (next_ >= end_) return End({});
-    builder_ = std::make_unique<bucket::ChunkBuilder>(id, next_, bucket_.tuning().block_bytes);
-    Read();
+    command_.erased_ms = request_.erased_ms;
+    offset_ = request_.replaces ? state_.log_start_offset() : state_.chunks().growing().end_offset;
+    end_ = request_.replaces ? request_.replaces->end_offset : state_.last_stable_offset();
+    if (offset_ >= end_) return next.SkipRest();
+    builder_ = std::make_unique<bucket::ChunkBuilder>(id, offset_, bucket_.tuning().block_bytes);
+    next();
   }
 
-  void Read() {
+  /// Ends when the chunk is full, or holds all that it should.
+  void ReadRecords(const Next& next) {
     const int64_t room = max_bytes_ - builder_->extent().bytes;
     const size_t bytes = std::min(kReadBytes, static_cast<size_t>(std::max<int64_t>(room, 2)));
-    TieredLog(core_).ReadStable(next_, bytes, Step(&ChunkUpload::OnRead));
+    TieredLog(core_).ReadStable(offset_, bytes,
+                                leadership_.Guard([this, next](Result<bucket::RemoteRecords> read) {
+                                  OnRead(std::move(read), next);
+                                }));
   }
 
-  void OnRead(Result<bucket::RemoteRecords> read) {
+  void OnRead(Result<bucket::RemoteRecords> read, const Next& next) {
     // Retention never waits for the bucket. The next upload begins at the new log start offset.
-    if (next_ < state_.log_start_offset()) return End({});
-    if (!read.ok()) return End(read.error());
+    if (offset_ < state_.log_start_offset()) return next.SkipRest();
+    if (!read.ok()) return next(read.error());
     std::erase_if(read->entries, [this](const auto& entry) { return entry.base_offset >= end_; });
     if (read->entries.empty()) {
-      if (end_ > state_.compaction().points().clean_point && !state_.IsRemote(next_)) {
-        return End(Error{ErrorCode::kUnavailable, "the replica does not hold its records yet"});
+      if (end_ > state_.compaction().points().clean_point && !state_.IsRemote(offset_)) {
+        return next(Error{ErrorCode::kUnavailable, "the replica does not hold its records yet"});
       }
       builder_->ExtendTo(end_);
-      return Put();
+      return next();
     }
-    next_ = bucket::EndOf(read->entries.back());
+    offset_ = bucket::EndOf(read->entries.back());
     const Dating dating{core_.context().DateMs(), core_.config().timestamp_after_max_ms,
                         core_.options().headers_true_from_ms()};
     auto add = [self = shared_from_this(), records = *std::move(read), dating] {
       AddRecords(records, dating, self->builder_.get());
       return self->builder_->extent().bytes;
     };
+    auto on_added = leadership_.Guard([this, next](int64_t bytes) {
+      outcome_.was_full = offset_ < end_ && !request_.replaces && bytes >= max_bytes_;
+      offset_ >= end_ || outcome_.was_full ? next() : ReadRecords(next);
+    });
     // Posted also without workers: reads from the cache answer at once, and would fill the stack.
-    RunAside(
-        core_.options().workers, CallerKeyOf("uploads"), core_.executor(), std::move(add),
-        [&shard = core_.executor(), then = Step(&ChunkUpload::OnAdded)](int64_t bytes) mutable {
-          shard.Post([bytes, then = std::move(then)]() mutable { then(bytes); });
-        });
+    RunAside(core_.options().workers, CallerKeyOf("uploads"), core_.executor(), std::move(add),
+             PostedTo<int64_t>(core_.executor(), std::move(on_added)));
   }
 
-  void OnAdded(int64_t bytes) {
-    outcome_.was_full = next_ < end_ && !order_.replaces && bytes >= max_bytes_;
-    next_ >= end_ || outcome_.was_full ? Put() : Read();
-  }
-
-  void Put() {
-    bucket::BuiltChunk built = order_.replaces
-                                   ? std::move(*builder_).FinishInPlaceOf(*order_.replaces)
+  void Put(const Next& next) {
+    bucket::BuiltChunk built = request_.replaces
+                                   ? std::move(*builder_).FinishInPlaceOf(*request_.replaces)
                                    : std::move(*builder_).FinishAfter(
                                          state_.chunks().growing(), bucket_.tuning().page_extents);
     builder_.reset();
-    if (order_.replaces) command_.kind = bucket::BucketCommand::Kind::kReplaceFront;
+    if (request_.replaces) command_.kind = bucket::BucketCommand::Kind::kReplaceFront;
     command_.chunk = built.extent;
     command_.page = built.page;
     outcome_.bytes = built.extent.bytes;
     bucket_.uploads().Charge(outcome_.bytes);
     bucket_.store().Put({.key = key_, .parts = std::move(built.parts)}, core_.executor(),
-                        Step(&ChunkUpload::OnPut));
+                        leadership_.Guard(bucket::NotingTrouble<void>(next)));
   }
 
-  void OnPut(const Status& put) {
-    room_.reset();
-    if (!put.ok()) {
-      bucket::NoteTrouble(put.error());
-      return End(put);
-    }
+  void Propose(const Next& next) {
+    permit_.reset();
     core_.replica().Append(raft::EntryType::kCommand, EncodeCommand(command_), 0,
-                           Step(&ChunkUpload::OnApplied));
-  }
-
-  void OnApplied(const Result<Proposed>& applied) {
-    End(applied.ok() ? Status() : Status(applied.error()));
-  }
-
-  void End(const Status& status) {
-    room_.reset();
-    status.ok() ? done_(outcome_) : done_(status.error());
+                           next.DroppingValue());
   }
 
   // Constant after construction.
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();
   bucket::Bucket& bucket_ = *core_.options().bucket;
-  const std::weak_ptr<bool> leadership_;
-  const ChunkOrder order_;
-  Callback<Result<ChunkOutcome>> done_;
+  const Lifetime::Watch leadership_;
+  const ChunkRequest request_;
 
-  bucket::UploadLine::Room room_;
+  bucket::UploadLimiter::Permit permit_;
   int64_t max_bytes_ = 0;
   std::string key_;
-  int64_t next_ = 0;
+  int64_t offset_ = 0;
   int64_t end_ = 0;
   std::unique_ptr<bucket::ChunkBuilder> builder_;  // a worker's while it adds records
   bucket::BucketCommand command_;
@@ -174,9 +173,9 @@ class ChunkUpload : public std::enable_shared_from_this<ChunkUpload> {
 
 }  // namespace
 
-void UploadChunk(const PartitionCore& core, std::weak_ptr<bool> leadership, const ChunkOrder& order,
-                 Callback<Result<ChunkOutcome>> done) {
-  std::make_shared<ChunkUpload>(core, std::move(leadership), order, std::move(done))->Start();
+void UploadChunk(const PartitionCore& core, const Lifetime::Watch& leadership,
+                 const ChunkRequest& request, Callback<Result<ChunkOutcome>> done) {
+  std::make_shared<ChunkUpload>(core, leadership, request)->Run(std::move(done));
 }
 
 }  // namespace jangada::server

@@ -1,24 +1,24 @@
-// The upload of one chunk: it waits in the node's line, reads the log, writes the object, and
+// The upload of one chunk: it waits for a permit, reads the log, writes the object, and
 // proposes the command that names it. On the partition's shard.
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 
 #include "base/callback.h"
+#include "base/lifetime.h"
 #include "server/bucket/chunk_index.h"
 #include "server/partition/partition_core.h"
 
 namespace jangada::server {
 
-struct ChunkOrder {
-  /// About what the chunk will hold; it takes twice as much room, and chunk_bytes at most.
+struct ChunkRequest {
+  /// About what the chunk will hold; it may hold twice as much, and chunk_bytes at most.
   int64_t expected_bytes = 0;
   /// Set: the chunk replaces this first one, from the log start offset on. Else it is the next of
   /// the index that grows.
   std::optional<bucket::Extent> replaces = {};
-  int64_t erased_ms = 0;  // the date of the order
+  int64_t erased_ms = 0;  // the date of the request
 };
 
 struct ChunkOutcome {
@@ -27,9 +27,9 @@ struct ChunkOutcome {
 };
 
 /// `done` once the command is applied, which may have refused the chunk. The upload ends in silence
-/// when `leadership` expires, as it must before the partition goes.
+/// when `leadership` ends, as it must before the partition goes.
 /// REQUIRES: this replica is the ready leader, and its cluster owns the backup.
-void UploadChunk(const PartitionCore& core, std::weak_ptr<bool> leadership, const ChunkOrder& order,
-                 Callback<Result<ChunkOutcome>> done);
+void UploadChunk(const PartitionCore& core, const Lifetime::Watch& leadership,
+                 const ChunkRequest& request, Callback<Result<ChunkOutcome>> done);
 
 }  // namespace jangada::server

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "server/bucket/bucket.h"
@@ -14,7 +15,7 @@ void LocalTrimmer::OnRound() {
   const TopicConfig& config = core_.config();
   const PartitionState& state = core_.state();
   const bucket::ChunkIndex& index = state.chunks().index();
-  if (is_busy_ || !config.tiers || config.compacts || !config.uploads) return;
+  if (trimming_.is_set() || !config.tiers || config.compacts || !config.uploads) return;
   if (index.extents.empty() || index.end_offset <= state.local_start_offset()) return;
   if (state.ChunksHoldCleanedRecords()) return;  // they are about to be written again
   // These chunks are about to be forgotten: the bucket may not have them.
@@ -26,49 +27,55 @@ void LocalTrimmer::OnRound() {
       .retention_ms = core_.context().MayDeleteByAge() ? config.local_retention_ms : -1,
       .retention_bytes = config.local_retention_bytes};
   if (policy.retention_ms < 0 && policy.retention_bytes < 0) return;
-  is_busy_ = true;
-  auto judge = [this, alive = std::weak_ptr<bool>(life_),
-                policy](const Result<std::vector<storage::SparseRow>>& rows) {
-    if (alive.expired()) return;
-    FindFirstKeptChunk(core_, policy, core_.state().local_start_offset(),
-                       rows.ok() ? *rows : std::vector<storage::SparseRow>(),
-                       [this, alive](const KeptChunk& kept) {
-                         if (!alive.expired()) CheckAndTrimTo(kept.offset);
-                       });
+  struct Trim {
+    std::vector<storage::SparseRow> rows;
+    int64_t offset = 0;
   };
-  if (policy.retention_bytes < 0) return judge(std::vector<storage::SparseRow>());
-  core_.context().store.ReadSparse(core_.group(), core_.executor(), std::move(judge));
+  Steps<Trim>()
+      .While(lifetime_.watch())
+      .Then([this, policy](Trim& trim, const Next& next) {
+        if (policy.retention_bytes < 0) return next();
+        core_.context().store.ReadSparse(
+            core_.group(), core_.executor(),
+            [&trim, next](Result<std::vector<storage::SparseRow>> rows) {
+              if (rows.ok()) trim.rows = *std::move(rows);  // without them it keeps more
+              next();
+            });
+      })
+      .Then([this, policy](Trim& trim, const Next& next) {
+        FindFirstKeptChunk(core_, policy, core_.state().local_start_offset(), trim.rows,
+                           [&trim, next](const KeptChunk& kept) {
+                             trim.offset = kept.offset;
+                             next();
+                           });
+      })
+      .Then([this](Trim& trim, const Next& next) { LimitToVerified(trim.offset, next); })
+      .Then([this](const Trim& trim, const Next& next) {
+        if (trim.offset <= core_.state().local_start_offset()) return next();
+        const bucket::BucketCommand command{.kind = bucket::BucketCommand::Kind::kTrimLocal,
+                                            .offset = trim.offset};
+        core_.replica().Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
+                               next.DroppingValue());
+      })
+      .Run([hold = trimming_.Set()](const Status&) {});  // the next round tries again
 }
 
-/// After an order to upload again, a partition with remote records keeps its older chunks. The
+/// After `take-over --upload-again`, a partition with remote records keeps its older chunks. The
 /// bucket may have lost them, so each is read before its records leave the disks.
-void LocalTrimmer::CheckAndTrimTo(int64_t offset) {
+void LocalTrimmer::LimitToVerified(int64_t& offset, const Next& next) {
   const int64_t start = core_.state().local_start_offset();
   const uint32_t trusted = core_.options().bucket->backup()->first_generation;
-  if (trusted == 0 || offset <= start) return TrimTo(offset);
-  auto on_found = [this, alive = std::weak_ptr<bool>(life_), offset,
-                   trusted](const Result<std::optional<bucket::Extent>>& found) {
-    if (alive.expired()) return;
+  if (trusted == 0 || offset <= start) return next();
+  auto on_found = [this, &offset, trusted,
+                   next](const Result<std::optional<bucket::Extent>>& found) {
     const std::optional<bucket::Extent> chunk = found.ok() ? *found : std::nullopt;
-    if (!chunk || chunk->id.generation >= trusted) return TrimTo(chunk ? offset : 0);
-    TieredLog(core_).ReadRemote(
-        chunk->end_offset - 1, 1, bucket::ChunkReader::kNoDeadline,
-        [this, alive, end = std::min(offset, chunk->end_offset)](const auto& read) {
-          if (!alive.expired()) TrimTo(read.ok() ? end : 0);
-        });
+    if (!chunk) return next.SkipRest();
+    if (chunk->id.generation >= trusted) return next();
+    offset = std::min(offset, chunk->end_offset);
+    TieredLog(core_).ReadRemote(chunk->end_offset - 1, 1, bucket::ChunkReader::kNoDeadline,
+                                next.DroppingValue());
   };
-  TieredLog(core_).FindChunk(start, nullptr, std::move(on_found));
-}
-
-void LocalTrimmer::TrimTo(int64_t offset) {
-  is_busy_ = offset > core_.state().local_start_offset();
-  if (!is_busy_) return;
-  const bucket::BucketCommand trim{.kind = bucket::BucketCommand::Kind::kTrimLocal,
-                                   .offset = offset};
-  core_.replica().Append(raft::EntryType::kCommand, EncodeCommand(trim), 0,
-                         [this, alive = std::weak_ptr<bool>(life_)](const Result<Proposed>&) {
-                           if (!alive.expired()) is_busy_ = false;
-                         });
+  TieredLog(core_).FindChunk(start, nullptr, lifetime_.Guard(std::move(on_found)));
 }
 
 }  // namespace jangada::server

@@ -3,8 +3,9 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 
+#include "base/busy_mark.h"
+#include "base/steps.h"
 #include "server/partition/partition_core.h"
 
 namespace jangada::server {
@@ -18,12 +19,12 @@ class LocalTrimmer {
   void OnRound();
 
  private:
-  void CheckAndTrimTo(int64_t offset);
-  void TrimTo(int64_t offset);
+  /// Lowers `offset`, up to which the disks are to be trimmed, to what the bucket is known to hold.
+  void LimitToVerified(int64_t& offset, const Next& next);
 
   const PartitionCore& core_;
-  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
-  bool is_busy_ = false;
+  const Lifetime lifetime_;
+  BusyMark trimming_;
 };
 
 }  // namespace jangada::server

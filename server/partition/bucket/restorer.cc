@@ -1,14 +1,16 @@
 #include "server/partition/bucket/restorer.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
 #include "base/log.h"
+#include "base/posted_to.h"
 #include "server/bucket/block.h"
 #include "server/bucket/bucket.h"
 #include "server/bucket/keys.h"
-#include "server/partition/bucket/settled_batches.h"
+#include "server/partition/bucket/committed_batches.h"
 #include "storage/record_batch/blank.h"
 #include "storage/record_batch/marker.h"
 
@@ -43,7 +45,7 @@ void Restorer::Begin(std::shared_ptr<const PartitionBackup> backup, Callback<Sta
 
 /// In a later turn, so that the caller's next call finds no step of this one on the stack.
 void Restorer::End(const Status& status) {
-  core_.executor().Post([status, done = std::exchange(done_, nullptr)]() mutable { done(status); });
+  PostedTo(core_.executor(), std::exchange(done_, nullptr))(status);
 }
 
 // ---- appending ----
@@ -64,31 +66,28 @@ void Restorer::QueueBatch(const raft::Entry& batch) {
   queued_to_ = bucket::EndOf(batch);
 }
 
-void Restorer::AppendQueued(Step then) {
-  if (queued_.empty()) return (this->*then)();
+void Restorer::AppendQueued(const Next& next) {
+  if (queued_.empty()) return next();
   const auto under_way = std::make_shared<size_t>(0);
-  const auto go_on = [this, alive = std::weak_ptr<bool>(life_), under_way,
-                      then](const Result<Proposed>& applied) {
-    if (alive.expired() || *under_way == 0) return;
+  const auto on_applied = [this, under_way, next](const Result<Proposed>& applied) {
+    if (*under_way == 0) return;  // an earlier batch has failed
     *under_way = applied.ok() ? *under_way - 1 : 0;
-    if (*under_way == 0) applied.ok() ? AppendQueued(then) : End(applied.error());
+    if (*under_way == 0) applied.ok() ? AppendQueued(next) : next(applied.error());
   };
   Status refused;
   while (!queued_.empty() && *under_way < kBatchesAtOnce && refused.ok()) {
-    const raft::Entry& next = queued_.front();
-    refused =
-        core_.context().store.usage().accepts_produce
-            ? replica_.TryAppend(raft::EntryType::kRecords, next.payload, next.record_count, go_on)
-            : Error{ErrorCode::kDiskFull, "the disk is full; give the node more space"};
+    const raft::Entry& batch = queued_.front();
+    refused = core_.context().store.usage().accepts_produce
+                  ? replica_.TryAppend(raft::EntryType::kRecords, batch.payload, batch.record_count,
+                                       lifetime_.Guard(on_applied))
+                  : Error{ErrorCode::kDiskFull, "the disk is full; give the node more space"};
     if (!refused.ok()) break;
     ++*under_way;
     queued_.pop_front();
   }
   if (*under_way > 0) return;
-  if (refused.error().code != ErrorCode::kThrottled) return End(refused);
-  core_.executor().After(kThrottledPauseUs, [this, alive = std::weak_ptr<bool>(life_), then] {
-    if (!alive.expired()) AppendQueued(then);
-  });
+  if (refused.error().code != ErrorCode::kThrottled) return next(refused);
+  retry_timer_.Start(kThrottledPauseUs, [this, next] { AppendQueued(next); });
 }
 
 // ---- chunks ----
@@ -111,50 +110,57 @@ bucket::RemoteLogPtr Restorer::Remote() const {
 }
 
 void Restorer::DownloadNext() {
-  if (!MustDownload(*backup_)) return Succeed();
-  auto on_read = [this, alive = std::weak_ptr<bool>(life_)](Result<bucket::RemoteRecords> read) {
-    if (alive.expired()) return;
-    if (!read.ok()) return OnDownloaded(read.error(), 0);
+  if (!MustDownload(*backup_)) return End({});
+  Steps()
+      .Then(std::bind_front(&Restorer::ReadChunk, this))
+      .Then(std::bind_front(&Restorer::AppendQueued, this))
+      .Run([this](const Status& status) { status.ok() ? DownloadNext() : End(status); });
+}
+
+/// Queues the next part of a chunk.
+void Restorer::ReadChunk(const Next& next) {
+  auto on_read = [this, next](Result<bucket::RemoteRecords> read) {
+    if (!read.ok()) return QueueChunk(read.error(), 0, next);
     const int64_t end_offset = read->entries.empty() ? backup_->chunks.index().end_offset
                                                      : bucket::EndOf(read->entries.back());
     RunAside(
         core_.options().workers, CallerKeyOf("restore"), core_.executor(),
-        [records = *std::move(read)] { return SettledBatches(records); },
-        [this, alive, end_offset](const Result<std::vector<raft::Entry>>& batches) {
-          if (!alive.expired()) OnDownloaded(batches, end_offset);
-        });
+        [records = *std::move(read)] { return CommittedBatches(records); },
+        lifetime_.Guard([this, end_offset, next](const Result<std::vector<raft::Entry>>& batches) {
+          QueueChunk(batches, end_offset, next);
+        }));
   };
   core_.options().bucket->reader().Read(Remote(), std::max(queued_to_, backup_->log_start_offset),
                                         kDownloadBytes, bucket::ChunkReader::kNoDeadline,
-                                        core_.executor(), std::move(on_read));
+                                        core_.executor(), lifetime_.Guard(std::move(on_read)));
 }
 
-void Restorer::OnDownloaded(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset) {
+void Restorer::QueueChunk(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset,
+                          const Next& next) {
   if (!batches.ok()) {
     const bool is_damage = batches.error().code == ErrorCode::kDataCorrupt;
-    return is_damage && restore().skips_damaged ? SkipChunk() : End(batches.error());
+    return is_damage && restore().skips_damaged ? SkipChunk(next) : next(batches.error());
   }
   for (const raft::Entry& batch : *batches) QueueBatch(batch);
   QueueHoleTo(end_offset);
-  AppendQueued(&Restorer::DownloadNext);
+  next();
 }
 
-void Restorer::SkipChunk() {
+void Restorer::SkipChunk(const Next& next) {
   const int64_t from = std::max(queued_to_, backup_->log_start_offset);
-  auto on_found = [this, alive = std::weak_ptr<bool>(life_),
-                   from](const Result<std::optional<bucket::Extent>>& found) {
-    if (alive.expired()) return;
-    if (!found.ok() && found.error().code != ErrorCode::kDataCorrupt) return End(found.error());
+  auto on_found = [this, from, next](const Result<std::optional<bucket::Extent>>& found) {
+    if (!found.ok() && found.error().code != ErrorCode::kDataCorrupt) return next(found.error());
     // Without the page that names the chunk, all of that page is lost.
     const std::vector<bucket::Extent>& extents = backup_->chunks.index().extents;
     const auto page = std::ranges::upper_bound(extents, from, {}, &bucket::Extent::end_offset);
     const int64_t end = (found.ok() ? *found : std::nullopt).value_or(*page).end_offset;
     log::Warn("the restore gives up damaged records topic={} partition={} from={} to={}",
               core_.where().topic, core_.where().partition, from, end);
-    OnDownloaded(std::vector<raft::Entry>(), end);
+    QueueHoleTo(end);
+    next();
   };
   core_.options().bucket->reader().FindChunk(Remote(), from, nullptr, core_.executor(),
-                                             std::move(on_found));
+                                             lifetime_.Guard(std::move(on_found)));
 }
 
 // ---- tails ----
@@ -168,7 +174,9 @@ void Restorer::Replay(std::shared_ptr<const PartitionBackup> backup,
     if (batch.base_offset > std::max(start, queued_to_) && !restore().skips_damaged) break;
     QueueBatch(batch);
   }
-  AppendQueued(&Restorer::Succeed);
+  Steps()
+      .Then(std::bind_front(&Restorer::AppendQueued, this))
+      .Run(std::bind_front(&Restorer::End, this));
 }
 
 // ---- the end ----
@@ -180,13 +188,18 @@ void Restorer::Finish(std::shared_ptr<const PartitionBackup> backup, Callback<St
     return End(Error{ErrorCode::kDataCorrupt, "a tail in the bucket is missing or damaged"});
   }
   QueueHoleTo(backup_->end_offset);
-  AppendQueued(&Restorer::AbortNext);
+  Steps()
+      .While(lifetime_.watch())
+      .Then(std::bind_front(&Restorer::AppendQueued, this))
+      .Then(std::bind_front(&Restorer::AbortOpenTransactions, this))
+      .Then(std::bind_front(&Restorer::RepeatCleaning, this))
+      .Run([this](const Status& status) { status.ok() ? ProposeEnd() : End(status); });
 }
 
-void Restorer::AbortNext() {
+void Restorer::AbortOpenTransactions(const Next& next) {
   const OpenTransactions& transactions = core_.state().transactions();
   const OpenTransaction* open = transactions.Oldest();
-  if (open == nullptr) return RepeatCleaning();
+  if (open == nullptr) return next();
   OpenTransactions others = transactions;
   others.End(open->begun.producer.producer_id);
   const storage::Marker abort{.producer_id = open->begun.producer.producer_id,
@@ -195,19 +208,20 @@ void Restorer::AbortNext() {
                               .first_offset = open->first_offset,
                               .stable_offset = others.StableOffset(replica_.next_offset() + 1)};
   queued_.push_back({.record_count = 1, .payload = storage::EncodeMarker(abort)});
-  AppendQueued(&Restorer::AbortNext);
+  Steps()
+      .Then(std::bind_front(&Restorer::AppendQueued, this))
+      .Then(std::bind_front(&Restorer::AbortOpenTransactions, this))
+      .Run(next);
 }
 
 /// The chunks may hold records that compaction had removed.
-void Restorer::RepeatCleaning() {
+void Restorer::RepeatCleaning(const Next& next) {
   if (!core_.options().restores_locally || backup_->clean_point <= backup_->log_start_offset) {
-    return ProposeEnd();
+    return next();
   }
   replica_.Append(raft::EntryType::kCommand,
                   EncodeCommand(CompactCommand{.clean_point = backup_->clean_point}), 0,
-                  [this, alive = std::weak_ptr<bool>(life_)](const Result<Proposed>& applied) {
-                    if (!alive.expired()) applied.ok() ? ProposeEnd() : End(applied.error());
-                  });
+                  next.DroppingValue());
 }
 
 void Restorer::ProposeEnd() {
@@ -228,12 +242,8 @@ void Restorer::ProposeEnd() {
                                   .is_local = core_.options().restores_locally};
   // Applying it destroys this restorer.
   replica_.Append(raft::EntryType::kCommand, EncodeCommand(end), 0,
-                  [&shard = core_.executor(),
-                   done = std::exchange(done_, nullptr)](const Result<Proposed>& applied) mutable {
-                    shard.Post([applied, done = std::move(done)]() mutable {
-                      done(applied.ok() ? Status() : Status(applied.error()));
-                    });
-                  });
+                  [done = PostedTo(core_.executor(), std::exchange(done_, nullptr))](
+                      const Result<Proposed>& applied) mutable { done(WithoutValue(applied)); });
 }
 
 }  // namespace jangada::server

@@ -1,7 +1,7 @@
-// Restorer: fills the log of a restored partition, before its leader serves. Records that stay in
-// the bucket are stood for by batches without records, so all offsets are the former ones. The rest
-// is appended as any records are. It keeps nothing but the log, so a new leader just goes on. On
-// the partition's shard; one call at a time.
+// Restorer: fills the log of a restored partition, before its leader serves. Batches without
+// records stand in for the records that stay in the bucket, so all offsets are the former ones. The
+// rest is appended as any records are. It keeps nothing but the log, so a new leader just goes on.
+// On the partition's shard; one call at a time.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "base/steps.h"
+#include "base/timer.h"
 #include "server/bucket/chunk_reader.h"
 #include "server/cluster/backup_state.h"
 #include "server/partition/partition_core.h"
@@ -49,26 +51,28 @@ class Restorer {
   bool is_busy() const { return static_cast<bool>(done_); }
 
  private:
-  using Step = void (Restorer::*)();
-
   const RestoreState& restore() const;
   void Begin(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done);
+  /// Ends the call under way.
   void End(const Status& status);
   void QueueBatch(const raft::Entry& batch);
   void QueueHoleTo(int64_t offset);
-  void AppendQueued(Step then);
+  /// Ends when all that is queued is committed.
+  void AppendQueued(const Next& next);
   void DownloadNext();
-  void OnDownloaded(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset);
-  void SkipChunk();
-  void AbortNext();
-  void RepeatCleaning();
+  void ReadChunk(const Next& next);
+  void QueueChunk(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset,
+                  const Next& next);
+  void SkipChunk(const Next& next);
+  void AbortOpenTransactions(const Next& next);
+  void RepeatCleaning(const Next& next);
   void ProposeEnd();
-  void Succeed() { End({}); }
   bucket::RemoteLogPtr Remote() const;
 
   const PartitionCore& core_;
   Replica& replica_ = core_.replica();
-  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  const Lifetime lifetime_;
+  Timer retry_timer_{core_.executor()};
 
   // Of the call under way.
   std::shared_ptr<const PartitionBackup> backup_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/posted_to.h"
 #include "server/bucket/block.h"
 #include "server/bucket/bucket.h"
 #include "server/partition/bucket/tiered_log.h"
@@ -53,13 +54,12 @@ void TailSource::ReadRecords(size_t max_bytes, Callback<size_t> done) {
   const int64_t offset = NextOffset();
   // If the index is dropped before the note is taken, these records follow nothing.
   noted_end_ = std::max(noted_end_, state_.chunks().index().end_offset);
-  core_.replica().ReadOffset(
-      offset, max_bytes,
-      [this, alive = std::weak_ptr<bool>(life_), &shard = core_.executor(), offset,
-       done = std::move(done)](Result<std::vector<raft::Entry>> read) mutable {
-        const size_t bytes = alive.expired() ? 0 : OnRead(offset, std::move(read));
-        shard.Post([bytes, done = std::move(done)]() mutable { done(bytes); });
-      });
+  core_.replica().ReadOffset(offset, max_bytes,
+                             [this, source = lifetime_.watch(), offset,
+                              done = PostedTo(core_.executor(), std::move(done))](
+                                 Result<std::vector<raft::Entry>> read) mutable {
+                               done(source.has_ended() ? 0 : OnRead(offset, std::move(read)));
+                             });
 }
 
 size_t TailSource::OnRead(int64_t offset, Result<std::vector<raft::Entry>> read) {
@@ -79,8 +79,8 @@ size_t TailSource::OnRead(int64_t offset, Result<std::vector<raft::Entry>> read)
 
 /// Notes are repeated, so that older tails can go.
 bool TailSource::IsStale(int64_t noted_ms, int64_t erase_ms) const {
-  const bool is_before_order = noted_ms < erase_ms && erase_ms <= date_ms_;
-  return noted_ms == 0 || is_before_order ||
+  const bool is_before_erasure = noted_ms < erase_ms && erase_ms <= date_ms_;
+  return noted_ms == 0 || is_before_erasure ||
          date_ms_ - noted_ms >= core_.options().bucket->config().chunk_age_ms;
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "server/partition/bucket/uploader.h"
 
 namespace jangada::server {
@@ -30,7 +31,7 @@ struct TailNote {
 struct TailClaim {
   int64_t complete_ms = 0;  // 0: it has never been complete
   int64_t needs_from_ms = 0;
-  bool has_erased = true;  // as the last order asks
+  bool has_erased = true;  // as the last erasure asks
 };
 
 class TailSource {
@@ -69,7 +70,7 @@ class TailSource {
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();
   Uploader& uploader_;
-  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  const Lifetime lifetime_;
 
   uint32_t generation_ = 0;
   int64_t first_date_ms_ = 0;  // of this leader's tails

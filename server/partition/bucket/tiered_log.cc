@@ -11,16 +11,8 @@
 namespace jangada::server {
 namespace {
 
+using bucket::NotingTrouble;
 using bucket::RemoteRecords;
-
-/// `done`, after the operator was told of a failure.
-template <class T>
-Callback<Result<T>> NotingTrouble(Callback<Result<T>> done) {
-  return [done = std::move(done)](Result<T> answer) mutable {
-    if (!answer.ok()) bucket::NoteTrouble(answer.error());
-    done(std::move(answer));
-  };
-}
 
 /// The store knows a marker once it is synced here, which the followers may have done first.
 void AddAborted(const PartitionCore& core, int64_t offset, RemoteRecords records,

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/steps.h"
 #include "server/bucket/bucket.h"
 #include "server/partition/bucket/tiered_log.h"
 
@@ -46,7 +47,7 @@ Uploader::~Uploader() {
 void Uploader::OnBatchApplied(size_t bytes) {
   if (pending_bytes_ == 0) pending_since_us_ = core_.executor().NowUs();
   pending_bytes_ += static_cast<int64_t>(bytes);
-  if (!is_busy_ && pending_bytes_ >= bucket_.config().chunk_bytes && Writes() &&
+  if (!busy_.is_set() && pending_bytes_ >= bucket_.config().chunk_bytes && Writes() &&
       !chunks_.rewrite() && StableBytes() >= bucket_.config().chunk_bytes) {
     UploadNext();
   }
@@ -61,7 +62,7 @@ void Uploader::OnRound(const BackupState& backup) {
     wanted_offset_ = state_.high_watermark();
   }
   if (chunks_.index().end_offset >= state_.high_watermark()) pending_bytes_ = 0;
-  Work();
+  StartDueTask();
 }
 
 void Uploader::NotePending(int64_t bytes) { pending_bytes_ = std::max(pending_bytes_, bytes); }
@@ -73,7 +74,7 @@ void Uploader::AwaitChunks(int64_t offset, Callback<Status> done) {
                       "compaction waits for the bucket; see `jangada bucket status`"});
   }
   waiting_.push_back({offset, std::move(done)});
-  Work();
+  StartDueTask();
 }
 
 // ---- what is due ----
@@ -160,14 +161,14 @@ bool Uploader::IsRewriteDue() const {
 bool Uploader::MustForget() const {
   const std::vector<bucket::Extent>& extents = chunks_.index().extents;
   if (extents.empty() || state_.has_remote_records()) return false;
-  // The order to upload again drops the whole index, so its last chunk tells.
+  // Uploading again drops the whole index, so its last chunk shows whether that was done.
   return !core_.config().uploads || extents.back().id.generation < first_generation_;
 }
 
 // ---- doing it ----
 
-void Uploader::Work() {
-  if (is_busy_ || is_paused_ || bucket_.ownership() != bucket::Ownership::kOwner) return;
+void Uploader::StartDueTask() {
+  if (busy_.is_set() || is_paused_ || bucket_.ownership() != bucket::Ownership::kOwner) return;
   if (MustForget()) return Propose({.kind = BucketCommand::Kind::kForget});
   if (const std::optional<bucket::ChunkIndex>& rewrite = chunks_.rewrite()) {
     // A new leader may not have cleaned as far as the one that began.
@@ -185,15 +186,14 @@ void Uploader::Work() {
 }
 
 void Uploader::UploadNext() {
-  is_busy_ = true;
   const int64_t from = chunks_.index().end_offset;
   const int64_t began_us = core_.executor().NowUs();
   const int64_t stable_bytes = StableBytes();
-  const ChunkOrder order{
+  const ChunkRequest request{
       .expected_bytes = chunks_.rewrite() ? bucket_.config().chunk_bytes : pending_bytes_,
       .erased_ms = std::max(erase_ms_, core_.context().DateMs())};
-  UploadChunk(core_, leadership_, order, [=, this](const Result<ChunkOutcome>& outcome) {
-    if (!outcome.ok()) return OnDone(outcome.error());
+  auto on_uploaded = [=, this, done = BeginTask()](const Result<ChunkOutcome>& outcome) mutable {
+    if (!outcome.ok()) return done(outcome.error());
     if (chunks_.index().end_offset > from) {
       // A chunk that is not full has taken all that was stable, whatever the estimate was.
       pending_bytes_ -= outcome->was_full ? outcome->bytes : std::max(outcome->bytes, stable_bytes);
@@ -205,45 +205,45 @@ void Uploader::UploadNext() {
     // What came during the upload waits for the next round, or until it fills a chunk.
     const bool goes_on =
         outcome->was_full || !waiting_.empty() || StableBytes() >= bucket_.config().chunk_bytes;
-    OnDone({});
-    if (goes_on && outcome->bytes > 0) Work();
-  });
+    done({});
+    if (goes_on && outcome->bytes > 0) StartDueTask();
+  };
+  UploadChunk(core_, leadership_.watch(), request, std::move(on_uploaded));
 }
 
 void Uploader::ReplaceFront() {
-  is_busy_ = true;
-  const int64_t erased_ms = std::max(erase_ms_, core_.context().DateMs());
-  auto on_found = [this, alive = std::weak_ptr<bool>(leadership_),
-                   erased_ms](const Result<std::optional<bucket::Extent>>& found) {
-    if (alive.expired()) return;
-    if (!found.ok()) return OnDone(found.error());
-    const std::optional<bucket::Extent>& first = *found;
-    if (!first) return OnDone({});
-    UploadChunk(core_, leadership_,
-                {.expected_bytes = first->bytes, .replaces = first, .erased_ms = erased_ms},
-                [this](const Result<ChunkOutcome>& outcome) {
-                  OnDone(outcome.ok() ? Status() : Status(outcome.error()));
-                });
-  };
-  TieredLog(core_).FindChunk(state_.log_start_offset(), nullptr, std::move(on_found));
+  Steps<ChunkRequest>({.erased_ms = std::max(erase_ms_, core_.context().DateMs())})
+      .While(leadership_.watch())
+      .Then([this](ChunkRequest& request, const Next& next) {
+        TieredLog(core_).FindChunk(state_.log_start_offset(), nullptr, next.Into(request.replaces));
+      })
+      .Then([this](ChunkRequest& request, const Next& next) {
+        if (!request.replaces) return next();
+        request.expected_bytes = request.replaces->bytes;
+        UploadChunk(core_, leadership_.watch(), request, next.DroppingValue());
+      })
+      .Run(BeginTask());
 }
 
 void Uploader::Propose(const BucketCommand& command) {
-  is_busy_ = true;
-  core_.replica().Append(
-      raft::EntryType::kCommand, EncodeCommand(command), 0,
-      [this, alive = std::weak_ptr<bool>(leadership_)](const Result<Proposed>& applied) {
-        if (alive.expired()) return;
-        if (!applied.ok()) return OnDone(applied.error());
-        if (chunks_.index().extents.empty()) {
-          NotePending(core_.context().store.LogBytes(core_.group()).value_or(0));
-        }
-        OnDone({});
-      });
+  auto on_applied = [this, done = BeginTask()](const Result<Proposed>& applied) mutable {
+    if (applied.ok() && chunks_.index().extents.empty()) {
+      NotePending(core_.context().store.LogBytes(core_.group()).value_or(0));
+    }
+    done(WithoutValue(applied));
+  };
+  core_.replica().Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
+                         leadership_.Guard(std::move(on_applied)));
 }
 
-void Uploader::OnDone(const Status& status) {
-  is_busy_ = false;
+Callback<Status> Uploader::BeginTask() {
+  return [this, hold = busy_.Set()](const Status& status) {
+    hold.Release();
+    OnTaskEnded(status);
+  };
+}
+
+void Uploader::OnTaskEnded(const Status& status) {
   is_paused_ = !status.ok();
   problem_ = status.ok() ? "" : status.error().message;
   for (Waiting& waiting : std::exchange(waiting_, {})) {

@@ -5,11 +5,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/busy_mark.h"
+#include "base/lifetime.h"
 #include "server/partition/bucket/chunk_upload.h"
 
 namespace jangada::server {
@@ -57,27 +58,29 @@ class Uploader {
   bool IsRewriteDue() const;
   bool MustForget() const;
 
-  void Work();
+  void StartDueTask();
   void UploadNext();
   void ReplaceFront();
   void Propose(const bucket::BucketCommand& command);
-  void OnDone(const Status& status);
+  /// The uploader has one task at a time. The task ends with this completion.
+  Callback<Status> BeginTask();
+  void OnTaskEnded(const Status& status);
 
   // Constant after construction.
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();
   const bucket::BucketState& chunks_ = state_.chunks();
   bucket::Bucket& bucket_ = *core_.options().bucket;
-  const std::shared_ptr<bool> leadership_ = std::make_shared<bool>(true);
+  const Lifetime leadership_;
 
-  bool is_busy_ = false;
+  BusyMark busy_;
   bool is_paused_ = true;  // until the next round: before the first one, and after a failure
   std::string problem_;
   int64_t pending_bytes_ = 0;  // behind the index that readers use, about
   int64_t pending_since_us_ = 0;
   int64_t erase_ms_ = 0;  // of the backup, as is the next one
   uint32_t first_generation_ = 0;
-  int64_t wanted_offset_ = 0;  // an order to erase wants chunks up to here
+  int64_t wanted_offset_ = 0;  // an erasure needs chunks up to here
   std::vector<Waiting> waiting_;
 };
 

@@ -1,5 +1,5 @@
 # The simulator's bucket serves these tests, so it must keep the contract of a real one.
 jangada_test(bucket_test
-  SOURCES bucket_state_test.cc chunk_reader_test.cc formats_test.cc point_builder_test.cc settled_batches_test.cc
+  SOURCES bucket_state_test.cc chunk_reader_test.cc formats_test.cc point_builder_test.cc committed_batches_test.cc
     tiered_partition_test.cc ../../storage/objects/object_store_contract_test.cc
   LIBS jangada_sim)

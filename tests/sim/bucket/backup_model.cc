@@ -7,7 +7,7 @@
 #include "server/backup/backup_admin.h"
 #include "server/bucket/block.h"
 #include "server/bucket/keys.h"
-#include "server/partition/bucket/settled_batches.h"
+#include "server/partition/bucket/committed_batches.h"
 
 namespace jangada::sim {
 namespace {
@@ -245,7 +245,7 @@ void BackupModel::ReadChunk(const PartitionModel& partition, const bucket::Exten
       JudgeBatches(partition, key, records.entries, {extent.base_offset, extent.end_offset});
   if (context_.world.stopped()) return;
   std::set<int64_t> shown;
-  const std::vector<raft::Entry> settled = server::SettledBatches(records).value();
+  const std::vector<raft::Entry> settled = server::CommittedBatches(records).value();
   for (const raft::Entry& batch : settled) {
     for (int64_t at = batch.base_offset; at < bucket::EndOf(batch); ++at) shown.insert(at);
   }

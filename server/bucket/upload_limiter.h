@@ -1,5 +1,5 @@
-// UploadLine: the line in which a node's partitions wait to upload a chunk. It bounds the memory of
-// the chunks under way, and the bytes that they take in a second. Any thread.
+// UploadLimiter: the queue in which a node's partitions wait to upload a chunk. It bounds the
+// memory of the chunks under way, and the bytes that they take in a second. Any thread.
 #pragma once
 
 #include <atomic>
@@ -13,20 +13,21 @@
 
 namespace jangada::server::bucket {
 
-class UploadLine {
+class UploadLimiter {
  public:
-  /// The room for one chunk. It is given back when the last copy goes.
-  using Room = std::shared_ptr<const void>;
+  /// Allows one upload. It is given back when the last copy goes.
+  using Permit = std::shared_ptr<const void>;
 
   /// `max_bytes_per_second`: 0 is no limit.
-  UploadLine(Executor& executor, size_t max_bytes, int64_t max_bytes_per_second)
+  UploadLimiter(Executor& executor, size_t max_bytes, int64_t max_bytes_per_second)
       : executor_(executor), max_bytes_(max_bytes), max_bytes_per_second_(max_bytes_per_second) {}
 
   /// In the order of the calls.
-  void Await(size_t bytes, Executor& reply_to, Callback<Room> done);
+  void Acquire(size_t bytes, Executor& reply_to, Callback<Permit> done);
   /// So much was uploaded, which the next ones may have to wait for.
   void Charge(int64_t bytes);
-  /// No room is given or taken back any more, so rooms may outlive the line and its executor.
+  /// No permit is given or taken back any more, so permits may outlive the limiter and its
+  /// executor.
   void Stop() { *is_open_ = false; }
 
   size_t bytes() const { return bytes_; }
@@ -35,7 +36,7 @@ class UploadLine {
   struct Waiting {
     size_t bytes = 0;
     Executor* reply_to = nullptr;
-    Callback<Room> done;
+    Callback<Permit> done;
   };
 
   void Admit();
@@ -46,8 +47,8 @@ class UploadLine {
   const std::shared_ptr<std::atomic<bool>> is_open_ = std::make_shared<std::atomic<bool>>(true);
 
   // Owned by the executor.
-  std::deque<Waiting> line_;
-  size_t rooms_ = 0;
+  std::deque<Waiting> queue_;
+  size_t permits_ = 0;
   std::atomic<size_t> bytes_ = 0;
   int64_t paid_until_us_ = 0;
   bool has_timer_ = false;

@@ -1,28 +1,29 @@
-// FirstLook: what a cluster without a backup of its own finds in its bucket. So wrong options show
-// before there is anything to upload, and an empty cluster learns that it may be about to be
+// BackupDiscovery: a cluster that has no backup yet lists those in its bucket. So wrong options
+// show before there is anything to upload, and an empty cluster learns that it may be about to be
 // restored.
 #pragma once
 
 #include <optional>
 #include <string>
 
+#include "base/busy_mark.h"
 #include "server/backup/context.h"
 
 namespace jangada::server::backup {
 
-class FirstLook {
+class BackupDiscovery {
  public:
-  explicit FirstLook(const Context& context);
+  explicit BackupDiscovery(const Context& context);
 
   /// Now and then, and when the metadata has changed.
-  void Work();
+  void Poll();
 
   const std::string& problem() const { return problem_; }
 
  private:
   const Context& context_;
-  bool is_looking_ = false;
-  bool has_looked_ = false;
+  BusyMark listing_;
+  bool has_asked_ = false;         // and got an answer or an error
   std::optional<bool> has_found_;  // another cluster's backup
   std::string problem_;
 };

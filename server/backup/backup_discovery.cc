@@ -1,6 +1,5 @@
-#include "server/backup/first_look.h"
+#include "server/backup/backup_discovery.h"
 
-#include <utility>
 #include <vector>
 
 #include "base/troubles.h"
@@ -19,26 +18,25 @@ constexpr troubles::Trouble kAwaited{
 
 }  // namespace
 
-FirstLook::FirstLook(const Context& context) : context_(context) {
+BackupDiscovery::BackupDiscovery(const Context& context) : context_(context) {
   context_.broker.SetAwaitsRestore(true);
 }
 
-void FirstLook::Work() {
+void BackupDiscovery::Poll() {
   const ClusterMetadataPtr metadata = context_.metadata.Get();
   const bool is_empty = metadata->backup == nullptr && !HasRecordTopics(*metadata);
   // A bucket that cannot be asked must not keep a new cluster from serving.
-  context_.broker.SetAwaitsRestore(is_empty && has_found_.value_or(!has_looked_));
+  context_.broker.SetAwaitsRestore(is_empty && has_found_.value_or(!has_asked_));
   if (is_empty && has_found_.value_or(false)) troubles::Note(kAwaited);
   if (!is_empty) troubles::End(kAwaited);
   if (metadata->backup != nullptr) return problem_.clear();
-  if (has_found_ || std::exchange(is_looking_, true)) return;
-  ListBackups(context_, [this](const Result<std::vector<Uuid>>& backups) {
-    is_looking_ = false;
-    has_looked_ = true;
+  if (has_found_ || listing_.is_set()) return;
+  ListBackups(context_, [this, hold = listing_.Set()](const Result<std::vector<Uuid>>& backups) {
+    has_asked_ = true;
     problem_ = backups.ok() ? "" : backups.error().message;
     if (backups.ok()) {
       has_found_ = !backups->empty();
-      return Work();
+      return Poll();
     }
     context_.broker.SetAwaitsRestore(false);
     bucket::NoteTrouble(backups.error());

@@ -1,4 +1,4 @@
-#include "server/partition/bucket/settled_batches.h"
+#include "server/partition/bucket/committed_batches.h"
 
 #include <algorithm>
 #include <optional>
@@ -108,7 +108,7 @@ Status AddSettled(const raft::Entry& entry, const std::vector<storage::AbortedTr
 
 }  // namespace
 
-Result<std::vector<raft::Entry>> SettledBatches(const bucket::RemoteRecords& records) {
+Result<std::vector<raft::Entry>> CommittedBatches(const bucket::RemoteRecords& records) {
   std::vector<raft::Entry> batches;
   for (const raft::Entry& entry : records.entries) {
     if (const Status added = AddSettled(entry, records.aborted, &batches); !added.ok()) {

@@ -1,4 +1,4 @@
-// Runs many asynchronous jobs, a few at a time. On one executor.
+// ForEach: runs many asynchronous jobs, a few at a time. On one executor.
 #pragma once
 
 #include <algorithm>
@@ -11,17 +11,17 @@
 #include "base/executor.h"
 #include "base/result.h"
 
-namespace jangada::server::backup {
+namespace jangada {
 
-/// Calls `job(i, its done)` for each i below `count`, in order. After an error no more begin, and
-/// `done` gets it when those under way have ended.
-inline void RunInLanes(Executor& executor, size_t count, size_t lanes,
-                       std::function<void(size_t, Callback<Status>)> job, Callback<Status> done) {
+/// Calls `job(i, its done)` for each i below `count`, in order, with at most `at_once` under way.
+/// After an error no more begin, and `done` gets it when those under way have ended.
+inline void ForEach(Executor& executor, size_t count, size_t at_once,
+                    std::function<void(size_t, Callback<Status>)> job, Callback<Status> done) {
   struct Run : std::enable_shared_from_this<Run> {
     Executor* executor = nullptr;
     size_t count = 0;
     size_t next = 0;
-    size_t lanes = 0;
+    size_t under_way = 0;
     std::function<void(size_t, Callback<Status>)> job;
     Callback<Status> done;
     Status status;
@@ -33,16 +33,16 @@ inline void RunInLanes(Executor& executor, size_t count, size_t lanes,
           self->executor->Post([self] { self->Continue(); });
         });
       }
-      if (--lanes == 0) done(status);
+      if (--under_way == 0) done(status);
     }
   };
   const auto run = std::make_shared<Run>();
   run->executor = &executor;
   run->count = count;
-  run->lanes = lanes = std::clamp<size_t>(count, 1, lanes);
+  run->under_way = at_once = std::clamp<size_t>(count, 1, at_once);
   run->job = std::move(job);
   run->done = std::move(done);
-  for (size_t i = 0; i < lanes; ++i) run->Continue();
+  for (size_t i = 0; i < at_once; ++i) run->Continue();
 }
 
-}  // namespace jangada::server::backup
+}  // namespace jangada

@@ -12,6 +12,6 @@ namespace jangada::server {
 
 /// The committed records at their offsets, in batches without holes and without a producer. Markers
 /// and aborted records are left out. kDataCorrupt.
-Result<std::vector<raft::Entry>> SettledBatches(const bucket::RemoteRecords& records);
+Result<std::vector<raft::Entry>> CommittedBatches(const bucket::RemoteRecords& records);
 
 }  // namespace jangada::server

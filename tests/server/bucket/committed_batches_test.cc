@@ -1,5 +1,5 @@
 // What a restore makes of the batches in a compacted log's chunks.
-#include "server/partition/bucket/settled_batches.h"
+#include "server/partition/bucket/committed_batches.h"
 
 #include <gtest/gtest.h>
 
@@ -41,7 +41,7 @@ raft::Entry MarkerAt(int64_t offset, bool commit) {
 /// The offsets of each batch, which must be whole, of no producer, and hold the original records.
 std::vector<std::vector<int64_t>> SettledOffsets(const bucket::RemoteRecords& records) {
   std::vector<std::vector<int64_t>> all;
-  const std::vector<raft::Entry> batches = SettledBatches(records).value();
+  const std::vector<raft::Entry> batches = CommittedBatches(records).value();
   for (const raft::Entry& batch : batches) {
     const storage::BatchHeader header = storage::ReadBatchHeader(batch.payload.view()).value();
     EXPECT_FALSE(header.transactional());
@@ -58,7 +58,7 @@ std::vector<std::vector<int64_t>> SettledOffsets(const bucket::RemoteRecords& re
   return all;
 }
 
-TEST(SettledBatches, LeaveOutMarkersAndOnlyTheAbortedTransactionOfAProducer) {
+TEST(CommittedBatches, LeaveOutMarkersAndOnlyTheAbortedTransactionOfAProducer) {
   const bucket::RemoteRecords records{
       .entries = {TransactionalBatch(0, 2), MarkerAt(2, true), TransactionalBatch(3, 1),
                   TransactionalBatch(4, 1), MarkerAt(5, false), TransactionalBatch(6, 1)},
@@ -66,7 +66,7 @@ TEST(SettledBatches, LeaveOutMarkersAndOnlyTheAbortedTransactionOfAProducer) {
   EXPECT_EQ(SettledOffsets(records), (std::vector<std::vector<int64_t>>{{0, 1}, {6}}));
 }
 
-TEST(SettledBatches, SplitAThinnedBatchOfAnyCodecAtItsHoles) {
+TEST(CommittedBatches, SplitAThinnedBatchOfAnyCodecAtItsHoles) {
   for (const Compression codec :
        {Compression::kNone, Compression::kGzip, Compression::kLz4, Compression::kZstd}) {
     raft::Entry thinned = TransactionalBatch(10, 10, codec);
@@ -77,9 +77,9 @@ TEST(SettledBatches, SplitAThinnedBatchOfAnyCodecAtItsHoles) {
   }
 }
 
-TEST(SettledBatches, ABatchThatCannotBeReadIsDamage) {
+TEST(CommittedBatches, ABatchThatCannotBeReadIsDamage) {
   const bucket::RemoteRecords records{.entries = {{.record_count = 1, .payload = Bytes("short")}}};
-  EXPECT_EQ(SettledBatches(records).error().code, ErrorCode::kDataCorrupt);
+  EXPECT_EQ(CommittedBatches(records).error().code, ErrorCode::kDataCorrupt);
 }
 
 }  // namespace

@@ -1,0 +1,42 @@
+// ImageWriter: writes an image of the cluster's metadata to the bucket when that has changed. On
+// the controller's leader.
+#pragma once
+
+#include <cstdint>
+
+#include "server/backup/context.h"
+#include "server/backup/restore_point.h"
+
+namespace jangada::server::backup {
+
+class ImageWriter {
+ public:
+  explicit ImageWriter(const Context& context) : context_(context) {}
+
+  /// For a new leader or a new generation: nothing is known to be in the bucket.
+  void Reset();
+  /// Whether its dates lay in the future, because most clocks were wrong. Then an image is due.
+  bool ForgetFutureDates(int64_t now_ms);
+  /// Makes an image due if the bucket has lost the last one, or that is damaged.
+  void CompareWith(const RestorePoint& newest);
+
+  /// False: the metadata has not changed, so the last image counts up to `now_ms`.
+  bool IsDue(int64_t now_ms);
+  /// Writes nothing if the backup has left that generation. One call at a time.
+  void Write(uint32_t generation, int64_t now_ms, Callback<Status> done);
+
+  /// Up to this date the bucket has the metadata; 0: it has no image yet.
+  int64_t imaged_ms() const { return imaged_ms_; }
+
+ private:
+  void ForgetImage();
+  void Put(const ClusterMetadata& metadata, int64_t date_ms, Callback<Status> done);
+
+  const Context& context_;
+  Bytes image_;                  // the last that this leader wrote
+  uint64_t imaged_version_ = 0;  // of the metadata
+  int64_t imaged_ms_ = 0;
+  int64_t key_date_ms_ = 0;  // of the last image that it tried to write
+};
+
+}  // namespace jangada::server::backup

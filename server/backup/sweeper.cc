@@ -1,0 +1,110 @@
+#include "server/backup/sweeper.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+
+#include "base/log.h"
+#include "server/backup/bucket_walk.h"
+
+namespace jangada::server::backup {
+namespace {
+
+constexpr int64_t kMinuteMs = 60'000;
+constexpr int64_t kLongestSweepPauseMs = 360 * kMinuteMs;
+/// After an election or a failure: leaders that change often must sweep too.
+constexpr int64_t kFirstSweepPauseMs = 10 * kMinuteMs;
+
+}  // namespace
+
+void Sweeper::OnLeaderChanged() {
+  problem_.clear();
+  last_sweep_.Clear();
+  PauseFor(kFirstSweepPauseMs);
+}
+
+void Sweeper::AwaitNewTails() {
+  sweep_at_us_ = context_.executor.NowUs() + (3 * context_.bucket.config().interval_ms * 1000);
+}
+
+void Sweeper::PauseFor(int64_t longest_ms) {
+  const int64_t pause_ms = std::min(context_.bucket.config().delete_delay_ms / 4, longest_ms);
+  sweep_at_us_ = context_.executor.NowUs() + (pause_ms * 1000);
+}
+
+/// The image must be one from after the request: an older one may hold a user who was deleted.
+bool Sweeper::IsErasurePending(const BackupState& backup) const {
+  return backup.erase_ms > backup.erased_ms && images_.imaged_ms() >= backup.erase_ms;
+}
+
+void Sweeper::Poll(const BackupState& backup) {
+  const bool is_due = context_.executor.NowUs() >= sweep_at_us_;
+  if (sweeping_.is_set() || !(is_due || IsErasurePending(backup))) return;
+  if (!context_.date.IsAgreed(context_.executor)) return;
+  Steps<Sweep>({backup, is_due})
+      .Then([this](Sweep& sweep, const Next& next) {
+        LoadPoint(context_, {sweep.backup.id, sweep.backup.generation, context_.NowMs()},
+                  next.Into(sweep.newest));
+      })
+      .Then(std::bind_front(&Sweeper::FindOldestKept, this))
+      .Then(std::bind_front(&Sweeper::ConfirmGeneration, this))
+      .Then(std::bind_front(&Sweeper::Walk, this))
+      .Then(std::bind_front(&Sweeper::RecordErasure, this))
+      .RunAndAnswer([this, hold = sweeping_.Set()](const Result<Sweep>& sweep) {
+        if (!sweep.ok() || sweep->has_walked) ScheduleAfter(WithoutValue(sweep));
+      });
+}
+
+void Sweeper::FindOldestKept(Sweep& sweep, const Next& next) {
+  const RestorePoint& newest = *sweep.newest;
+  images_.CompareWith(newest);
+  sweep.erases = IsErasurePending(sweep.backup) && newest.reaches_floor &&
+                 std::min(newest.floor_ms, newest.erased_ms) >= sweep.backup.erase_ms;
+  if (sweep.erases) {
+    sweep.oldest_kept = sweep.newest;
+    return next();
+  }
+  if (!sweep.is_due) return next.SkipRest();
+  const int64_t kept_from_ms = newest.query.until_ms - context_.bucket.config().delete_delay_ms;
+  LoadPoint(context_, {sweep.backup.id, sweep.backup.generation, kept_from_ms},
+            next.IntoIfFound(sweep.oldest_kept));
+}
+
+void Sweeper::ConfirmGeneration(const Sweep& sweep, const Next& next) {
+  context_.AwaitCurrentMetadata([this, &sweep, next](const Status& current) {
+    const bool holds =
+        current.ok() && context_.bucket.backup()->generation == sweep.backup.generation;
+    holds ? next() : next.SkipRest();
+  });
+}
+
+void Sweeper::Walk(Sweep& sweep, const Next& next) {
+  // The generation is younger than delete_delay_ms, or was erased since.
+  if (sweep.oldest_kept && !sweep.oldest_kept->reaches_floor) sweep.oldest_kept.reset();
+  sweep.has_walked = true;
+  const auto progress = std::make_shared<v1::Verification>();
+  progress->set_began_ms(context_.NowMs());
+  BucketWalk::Run(
+      context_, {.newest = sweep.newest, .oldest_kept = sweep.oldest_kept, .deletes_future = true},
+      progress, [this, progress, next](const Status& walked) {
+        progress->set_ended_ms(context_.NowMs());
+        if (!walked.ok()) progress->set_error(walked.error().message);
+        last_sweep_ = *progress;
+        next(walked);
+      });
+}
+
+void Sweeper::RecordErasure(const Sweep& sweep, const Next& next) {
+  if (!sweep.erases) return next();
+  log::Info("erased deleted records from the bucket objects={}", last_sweep_.deleted_objects());
+  context_.Submit(
+      {.kind = BackupChange::Kind::kErased, .state = {.erased_ms = sweep.backup.erase_ms}}, next);
+}
+
+void Sweeper::ScheduleAfter(const Status& outcome) {
+  problem_ = outcome.ok() ? "" : "the sweep has failed: " + outcome.error().message;
+  if (!outcome.ok()) bucket::NoteTrouble({outcome.error().code, problem_});
+  PauseFor(outcome.ok() ? kLongestSweepPauseMs : kFirstSweepPauseMs);
+}
+
+}  // namespace jangada::server::backup
