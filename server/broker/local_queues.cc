@@ -86,7 +86,7 @@ void LocalQueues::OnMetadata(const ClusterMetadata& before, const ClusterMetadat
 // ---- at a partition's leader ----
 
 void LocalQueues::Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done) {
-  const TopicPartition where = request.seat.where;
+  const TopicPartition where = request.worker.where;
   OnPartition(*broker().metadata(), replicas(), where, std::move(done),
               [request = std::move(request)](Partition& partition, auto reply) mutable {
                 partition.queues().Acquire(std::move(request), std::move(reply));
@@ -94,7 +94,7 @@ void LocalQueues::Acquire(AcquireRecords request, Callback<Result<AcquiredRecord
 }
 
 void LocalQueues::Watch(WatchQueue request, Callback<Result<bool>> done) {
-  const TopicPartition where = request.seat.where;
+  const TopicPartition where = request.worker.where;
   OnPartition(*broker().metadata(), replicas(), where, std::move(done),
               [request = std::move(request)](Partition& partition, auto reply) mutable {
                 partition.queues().Watch(std::move(request), std::move(reply));
@@ -102,7 +102,7 @@ void LocalQueues::Watch(WatchQueue request, Callback<Result<bool>> done) {
 }
 
 void LocalQueues::Acknowledge(AcknowledgeRecords request, Callback<Result<Acknowledged>> done) {
-  const TopicPartition where = request.seat.where;
+  const TopicPartition where = request.worker.where;
   OnPartition(*broker().metadata(), replicas(), where, std::move(done),
               [request = std::move(request)](Partition& partition, auto reply) {
                 partition.queues().Acknowledge(request, std::move(reply));
@@ -249,7 +249,7 @@ void LocalQueues::Answer(queue_calls::Question question, Callback<Result<Bytes>>
   } else if (const auto* order = std::get_if<QueueOrder>(&question)) {
     OnPartition<QueueOutcome>(*broker().metadata(), replicas(), order->where, std::move(encode),
                               [order = *order](Partition& partition, auto done) {
-                                partition.queues().Obey(order, std::move(done));
+                                partition.queues().Execute(order, std::move(done));
                               });
   } else {
     AppendLetters(std::get<queue_calls::Letters>(std::move(question)), std::move(encode));

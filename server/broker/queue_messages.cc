@@ -33,8 +33,8 @@ void ToProto(const QueueBacklog& backlog, v1::QueueBacklog* out) {
   out->set_oldest_age_ms(backlog.oldest_age_ms);
   out->set_stalled_ms(backlog.stalled_ms);
   out->set_has_workers(backlog.has_workers);
-  out->set_hindrance(static_cast<v1::QueueBacklog::Hindrance>(backlog.hindrance));
-  out->set_hindrance_detail(ToUtf8(backlog.hindrance_detail));
+  out->set_hindrance(static_cast<v1::QueueBacklog::Hindrance>(backlog.stall_reason));
+  out->set_hindrance_detail(ToUtf8(backlog.stall_detail));
 }
 
 QueueBacklog FromProto(const v1::QueueBacklog& in) {
@@ -56,8 +56,8 @@ QueueBacklog FromProto(const v1::QueueBacklog& in) {
           .oldest_age_ms = in.oldest_age_ms(),
           .stalled_ms = in.stalled_ms(),
           .has_workers = in.has_workers(),
-          .hindrance = static_cast<QueueHindrance>(in.hindrance()),
-          .hindrance_detail = in.hindrance_detail()};
+          .stall_reason = static_cast<QueueStallReason>(in.hindrance()),
+          .stall_detail = in.hindrance_detail()};
 }
 
 void ToProto(const QueueMember& member, v1::QueueWorker* out) {

@@ -94,14 +94,15 @@ void QueueRouter::AwaitCurrentMetadata(GroupId from, Callback<Status> done) {
   context_.await_current_metadata(kForwardTryUs, OnShardOf(from, std::move(done)));
 }
 
-void QueueRouter::AllotProducerId(GroupId from, Callback<Result<int64_t>> done) {
+void QueueRouter::AllocateProducerId(GroupId from, Callback<Result<int64_t>> done) {
   context_.broker.InitProducer(
       [done = OnShardOf(from, std::move(done))](const Result<ProducerIdentity>& id) mutable {
         id.ok() ? done(id->producer_id) : done(id.error());
       });
 }
 
-void QueueRouter::SendLetters(GroupId from, GroupId target, Bytes batch, Callback<Status> done) {
+void QueueRouter::SendDeadLetters(GroupId from, GroupId target, Bytes batch,
+                                  Callback<Status> done) {
   auto on_answer = [done = OnShardOf(from, std::move(done))](const Result<Bytes>& answer) mutable {
     const Result<QueueOutcome> outcome = queue_calls::OutcomeIn(answer);
     done(outcome.ok() ? Status() : Status(outcome.error()));

@@ -37,8 +37,8 @@ class QueueRouter final : public queues::QueueHost {
   // QueueHost
   ClusterMetadataPtr metadata() const override { return context_.broker.metadata(); }
   void AwaitCurrentMetadata(GroupId from, Callback<Status> done) override;
-  void AllotProducerId(GroupId from, Callback<Result<int64_t>> done) override;
-  void SendLetters(GroupId from, GroupId target, Bytes batch, Callback<Status> done) override;
+  void AllocateProducerId(GroupId from, Callback<Result<int64_t>> done) override;
+  void SendDeadLetters(GroupId from, GroupId target, Bytes batch, Callback<Status> done) override;
 
  private:
   struct Orders;

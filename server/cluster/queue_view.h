@@ -26,7 +26,7 @@ struct OffsetRange {
 };
 
 /// Why a queue cannot go on. The numbers are those of queue.proto.
-enum class QueueHindrance : uint8_t {
+enum class QueueStallReason : uint8_t {
   kNone = 0,
   kFull = 1,
   kDeadLetters = 2,
@@ -55,8 +55,8 @@ struct QueueBacklog {
   int64_t oldest_age_ms = 0;  // of those that wait or are in flight
   int64_t stalled_ms = 0;     // for so long records have waited, and none was settled
   bool has_workers = false;   // one has asked within the last minute
-  QueueHindrance hindrance = QueueHindrance::kNone;
-  std::string hindrance_detail = {};
+  QueueStallReason stall_reason = QueueStallReason::kNone;
+  std::string stall_detail = {};
 
   int64_t unfinished() const { return waiting + in_flight + delayed + dying; }
 
@@ -78,9 +78,9 @@ struct QueueBacklog {
     oldest_age_ms = std::max(oldest_age_ms, other.oldest_age_ms);
     stalled_ms = std::max(stalled_ms, other.stalled_ms);
     has_workers = has_workers || other.has_workers;
-    if (other.hindrance > hindrance) {
-      hindrance = other.hindrance;
-      hindrance_detail = other.hindrance_detail;
+    if (other.stall_reason > stall_reason) {
+      stall_reason = other.stall_reason;
+      stall_detail = other.stall_detail;
     }
   }
 };

@@ -8,10 +8,10 @@ jangada_library(jangada_partition
           cleaning_survey.cc compaction_state.cc compactor.cc dirt_gauge.cc
           bucket/chunk_retention.cc bucket/chunk_upload.cc bucket/local_trimmer.cc bucket/restorer.cc
           bucket/committed_batches.cc bucket/tail_source.cc bucket/tiered_log.cc bucket/uploader.cc
-          queues/acquirer.cc queues/backlog_watch.cc queues/batch_window.cc queues/bucket_detour.cc queues/courier.cc
-          queues/dead_letters.cc queues/delivery_table.cc queues/excerpts.cc queues/parcel.cc queues/partition_queues.cc
-          queues/queue_leader.cc queues/queue_states.cc queues/redriver.cc queues/settle_journal.cc queues/unpacked_batch.cc
-          queues/watchers.cc
+          queues/acquired_records_builder.cc queues/acquirer.cc queues/backlog_tracker.cc queues/batch_window.cc
+          queues/dead_letter_writer.cc queues/dead_letters.cc queues/delivery_table.cc queues/due_record_cache.cc
+          queues/local_read_fallback.cc queues/partition_queues.cc queues/queue_leader.cc queues/queue_states.cc
+          queues/redriver.cc queues/settle_journal.cc queues/unpacked_batch.cc queues/watchers.cc
   PUBLIC jangada_bucket jangada_replication jangada_cluster jangada_workers
   PRIVATE jangada_cleaner jangada_record_batch jangada_log jangada_visible_batches)
 

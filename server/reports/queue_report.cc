@@ -15,7 +15,7 @@ void AddTroubledQueues(const std::vector<QueueBacklog>& sums, v1::NodeReport& re
     v1::QueueBacklog queue;
     queue_messages::ToProto(sum, &queue);
     queue.clear_hindrance_detail();  // it may name a topic that the caller may not see
-    if (sum.hindrance != QueueHindrance::kNone || diagnosis::IsStalled(queue) ||
+    if (sum.stall_reason != QueueStallReason::kNone || diagnosis::IsStalled(queue) ||
         diagnosis::LosesRecords(queue)) {
       *report.add_queues() = std::move(queue);
     }

@@ -9,9 +9,9 @@
 namespace jangada::sim {
 namespace {
 
+using server::AcknowledgeType;
 using server::QueueBroker;
-using server::QueueSeat;
-using server::Verdict;
+using server::QueueWorkerRef;
 
 constexpr int64_t kJobWatchUs = 300 * kMs;
 
@@ -58,67 +58,69 @@ void JobWorker::Think() {
   });
 }
 
-void JobWorker::Acquire(const QueueSeat& seat) {
+void JobWorker::Acquire(const QueueWorkerRef& worker) {
   using Acquired = server::AcquiredRecords;
-  const server::AcquireRecords request{.seat = seat,
+  const server::AcquireRecords request{.worker = worker,
                                        .max_records = static_cast<int64_t>(random_.Between(1, 20)),
                                        .is_exact = random_.Chance(1, 2),
                                        .max_bytes = random_.Chance(1, 4) ? size_t{1} : 1 << 20};
   Ask<Acquired>(
-      seat.where,
+      worker.where,
       [this, request](QueueBroker& queues, auto arrival, Callback<Result<Acquired>> reply) {
-        queues.Acquire(request, [this, where = request.seat.where, arrival,
+        queues.Acquire(request, [this, where = request.worker.where, arrival,
                                  reply = std::move(reply)](Result<Acquired> acquired) mutable {
           if (acquired.ok()) watch_.OnAcquired(where, arrival, *acquired);
           reply(std::move(acquired));
         });
       },
-      [this, seat](const Result<Acquired>& acquired) {
+      [this, worker](const Result<Acquired>& acquired) {
         if (!acquired.ok()) return context_.world.After(50 * kMs, [this] { Think(); });
-        if (acquired->ranges.empty()) return Watch(seat);
+        if (acquired->ranges.empty()) return Watch(worker);
         for (const server::AcquiredRange& range : acquired->ranges) {
           for (int64_t first = range.offsets.first; first < range.offsets.end;) {
             const auto left = static_cast<uint64_t>(range.offsets.end - first);
             const int64_t end = first + static_cast<int64_t>(random_.Between(1, left));
-            Work(seat, {std::exchange(first, end), end});
+            Work(worker, {std::exchange(first, end), end});
           }
         }
         Think();
       });
 }
 
-void JobWorker::Watch(const QueueSeat& seat) {
+void JobWorker::Watch(const QueueWorkerRef& worker) {
   Ask<bool>(
-      seat.where,
-      [seat](QueueBroker& queues, auto, Callback<Result<bool>> reply) {
-        queues.Watch({seat, kJobWatchUs}, std::move(reply));
+      worker.where,
+      [worker](QueueBroker& queues, auto, Callback<Result<bool>> reply) {
+        queues.Watch({worker, kJobWatchUs}, std::move(reply));
       },
-      [this, seat](const Result<bool>& has_jobs) {
-        has_jobs.ok() && *has_jobs ? Acquire(seat) : Think();
+      [this, worker](const Result<bool>& has_jobs) {
+        has_jobs.ok() && *has_jobs ? Acquire(worker) : Think();
       });
 }
 
-void JobWorker::Work(const QueueSeat& seat, server::OffsetRange offsets) {
-  if (is_calm_) return Settle(seat, offsets);
+void JobWorker::Work(const QueueWorkerRef& worker, server::OffsetRange offsets) {
+  if (is_calm_) return Settle(worker, offsets);
   if (random_.Chance(1, 16)) return;
   auto work_us = static_cast<int64_t>(random_.Below(20 * kMs));
   if (random_.Chance(1, 6)) work_us += kSimLockMs * kMs - 15 * kMs;
-  context_.world.After(work_us, [this, seat, offsets] { Settle(seat, offsets); });
+  context_.world.After(work_us, [this, worker, offsets] { Settle(worker, offsets); });
 }
 
-void JobWorker::Settle(const QueueSeat& seat, server::OffsetRange offsets) {
+void JobWorker::Settle(const QueueWorkerRef& worker, server::OffsetRange offsets) {
   using Answer = server::Acknowledged;
-  server::Acknowledgement one{offsets, Verdict::kAccept};
+  server::Acknowledgement one{offsets, AcknowledgeType::kAccept};
   if (!is_calm_ && random_.Chance(1, 2)) {
-    one.verdict = OneOf<Verdict>(
-        {Verdict::kRelease, Verdict::kRelease, Verdict::kReject, Verdict::kRenew, Verdict::kReturn},
+    one.type = OneOf<AcknowledgeType>(
+        {AcknowledgeType::kRelease, AcknowledgeType::kRelease, AcknowledgeType::kReject,
+         AcknowledgeType::kRenew, AcknowledgeType::kReturn},
         random_);
   }
-  if (one.verdict == Verdict::kRelease && random_.Chance(1, 2)) one.delay_ms = random_.Below(6'000);
-  const server::AcknowledgeRecords request{seat, {one}, !is_calm_ && random_.Chance(1, 30)};
+  if (one.type == AcknowledgeType::kRelease && random_.Chance(1, 2))
+    one.delay_ms = random_.Below(6'000);
+  const server::AcknowledgeRecords request{worker, {one}, !is_calm_ && random_.Chance(1, 30)};
   watch_.OnAcknowledging(request);
   Ask<Answer>(
-      seat.where,
+      worker.where,
       [this, request](QueueBroker& queues, auto arrival, Callback<Result<Answer>> reply) {
         queues.Acknowledge(request, [this, request, arrival,
                                      reply = std::move(reply)](Result<Answer> answer) mutable {
@@ -126,9 +128,10 @@ void JobWorker::Settle(const QueueSeat& seat, server::OffsetRange offsets) {
           reply(std::move(answer));
         });
       },
-      [this, seat, one](const Result<Answer>& answer) {
-        const bool goes_on = answer.ok() ? one.verdict == Verdict::kRenew : random_.Chance(1, 2);
-        if (goes_on || random_.Chance(1, 20)) Work(seat, one.offsets);
+      [this, worker, one](const Result<Answer>& answer) {
+        const bool goes_on =
+            answer.ok() ? one.type == AcknowledgeType::kRenew : random_.Chance(1, 2);
+        if (goes_on || random_.Chance(1, 20)) Work(worker, one.offsets);
       });
 }
 

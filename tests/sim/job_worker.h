@@ -29,10 +29,10 @@ class JobWorker {
   void Ask(const server::TopicPartition& where, AtLeader<T> ask, Done<T> done);
 
   void Think();
-  void Acquire(const server::QueueSeat& seat);
-  void Watch(const server::QueueSeat& seat);
-  void Work(const server::QueueSeat& seat, server::OffsetRange offsets);
-  void Settle(const server::QueueSeat& seat, server::OffsetRange offsets);
+  void Acquire(const server::QueueWorkerRef& worker);
+  void Watch(const server::QueueWorkerRef& worker);
+  void Work(const server::QueueWorkerRef& worker, server::OffsetRange offsets);
+  void Settle(const server::QueueWorkerRef& worker, server::OffsetRange offsets);
 
   ClientContext& context_;
   Cluster& cluster_;

@@ -47,7 +47,7 @@ void QueueWatch::OnAcquired(const server::TopicPartition& where, Arrival arrival
     for (storage::Record& record : decoded) records[record.offset] = std::move(record);
   }
   for (const server::AcquiredRange& range : acquired.ranges) {
-    if (range.deliveries > context_.swarm.queues.delivery_limit) {
+    if (range.delivery_count > context_.swarm.queues.delivery_limit) {
       Fail("delivery-limit", where, range.offsets.first, "is delivered too often");
     }
     for (int64_t offset = range.offsets.first; offset < range.offsets.end; ++offset) {
@@ -74,9 +74,9 @@ void QueueWatch::OnDelivery(const server::TopicPartition& where, Arrival arrival
 
 void QueueWatch::OnAcknowledging(const server::AcknowledgeRecords& request) {
   for (const server::Acknowledgement& one : request.acknowledgements) {
-    if (one.verdict != server::Verdict::kAccept) continue;
+    if (one.type != server::AcknowledgeType::kAccept) continue;
     for (int64_t offset = one.offsets.first; offset < one.offsets.end; ++offset) {
-      jobs_[request.seat.where.partition][offset].may_be_accepted = true;
+      jobs_[request.worker.where.partition][offset].may_be_accepted = true;
     }
   }
 }
@@ -89,13 +89,13 @@ void QueueWatch::OnAcknowledged(const server::AcknowledgeRecords& request, Arriv
     for (int64_t offset = one.offsets.first; offset < one.offsets.end; ++offset) {
       const auto has_it = [offset](server::OffsetRange range) { return Contains(range, offset); };
       if (std::ranges::any_of(answer.not_held, has_it)) continue;
-      Job& job = jobs_[request.seat.where.partition][offset];
+      Job& job = jobs_[request.worker.where.partition][offset];
       if (one.delay_ms && redrives_ == 0) {
         job.released = answered;
         job.retry_ms = NodeClock::kEpochMs + arrival.at_us / 1000 + one.delay_ms.value_or(0);
       }
-      if (one.verdict != server::Verdict::kAccept) continue;
-      if (job.accepted) Fail("accepted-twice", request.seat.where, offset, "is accepted twice");
+      if (one.type != server::AcknowledgeType::kAccept) continue;
+      if (job.accepted) Fail("accepted-twice", request.worker.where, offset, "is accepted twice");
       job.accepted = answered;
       ++acceptances_;
     }

@@ -124,7 +124,7 @@ std::string QueueWorkload::WhyNotAtRest(const std::vector<server::QueueBacklog>&
                                       {"accepted", backlog.accepted_total}}) {
       why += ", " + std::to_string(count) + " " + name;
     }
-    return why + "; " + backlog.hindrance_detail;
+    return why + "; " + backlog.stall_detail;
   }
   return "";
 }

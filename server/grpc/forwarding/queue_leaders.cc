@@ -14,12 +14,12 @@ using QueueAsync = v1::Queue::StubInterface::async_interface;
 constexpr int64_t kQueueWatchUs = 5'000'000;
 
 template <class Request>
-Request RequestAt(const QueueSeat& seat) {
+Request RequestAt(const QueueWorkerRef& worker) {
   Request request;
-  request.set_queue(seat.queue);
-  request.set_worker_id(seat.member);
-  request.set_topic(seat.where.topic);
-  request.set_partition(seat.where.partition);
+  request.set_queue(worker.queue);
+  request.set_worker_id(worker.member);
+  request.set_topic(worker.where.topic);
+  request.set_partition(worker.where.partition);
   return request;
 }
 
@@ -40,11 +40,11 @@ Result<AcquiredRecords> AcquiredFrom(Result<v1::AcquireResponse> response) {
 
 }  // namespace
 
-static_assert(static_cast<int>(Verdict::kAccept) == v1::Settlement::ACCEPT &&
-              static_cast<int>(Verdict::kRelease) == v1::Settlement::RETRY &&
-              static_cast<int>(Verdict::kReject) == v1::Settlement::REJECT &&
-              static_cast<int>(Verdict::kRenew) == v1::Settlement::RENEW &&
-              static_cast<int>(Verdict::kReturn) == v1::Settlement::RETURN);
+static_assert(static_cast<int>(AcknowledgeType::kAccept) == v1::Settlement::ACCEPT &&
+              static_cast<int>(AcknowledgeType::kRelease) == v1::Settlement::RETRY &&
+              static_cast<int>(AcknowledgeType::kReject) == v1::Settlement::REJECT &&
+              static_cast<int>(AcknowledgeType::kRenew) == v1::Settlement::RENEW &&
+              static_cast<int>(AcknowledgeType::kReturn) == v1::Settlement::RETURN);
 
 void QueueLeaders::Bind(const QueueHeartbeat& binding, Callback<Status> done) {
   const auto attempt = [&broker = shared_.broker, binding](Callback<Status> attempted) {
@@ -68,12 +68,12 @@ CallScope QueueLeaders::Detached(int64_t timeout_us) const {
   return scope;
 }
 
-void QueueLeaders::Acquire(const QueueSeat& seat, int32_t max_records,
+void QueueLeaders::Acquire(const QueueWorkerRef& worker, int32_t max_records,
                            Callback<Result<AcquiredRecords>> done) {
-  const auto leader = shared_.forwarding.RemoteLeader(seat.where, scope_);
+  const auto leader = shared_.forwarding.RemoteLeader(worker.where, scope_);
   if (leader == nullptr)
-    return shared_.broker.queues().Acquire({seat, max_records}, std::move(done));
-  auto request = RequestAt<v1::AcquireRequest>(seat);
+    return shared_.broker.queues().Acquire({worker, max_records}, std::move(done));
+  auto request = RequestAt<v1::AcquireRequest>(worker);
   request.set_max_records(max_records);
   Forward<QueueAsync, v1::AcquireRequest, v1::AcquireResponse>(
       leader, leader->queues.async(), &QueueAsync::Acquire, std::move(request),
@@ -83,13 +83,13 @@ void QueueLeaders::Acquire(const QueueSeat& seat, int32_t max_records,
       });
 }
 
-void QueueLeaders::Watch(const QueueSeat& seat, Callback<Result<bool>> done) {
-  const auto leader = shared_.forwarding.RemoteLeader(seat.where, scope_);
+void QueueLeaders::Watch(const QueueWorkerRef& worker, Callback<Result<bool>> done) {
+  const auto leader = shared_.forwarding.RemoteLeader(worker.where, scope_);
   if (leader == nullptr) {
-    return shared_.broker.queues().Watch({seat, kQueueWatchUs, scope_.cancellation},
+    return shared_.broker.queues().Watch({worker, kQueueWatchUs, scope_.cancellation},
                                          std::move(done));
   }
-  auto request = RequestAt<v1::AcquireRequest>(seat);
+  auto request = RequestAt<v1::AcquireRequest>(worker);
   request.set_max_wait_ms(kQueueWatchUs / 1000);
   Forward<QueueAsync, v1::AcquireRequest, v1::AcquireResponse>(
       leader, leader->queues.async(), &QueueAsync::Acquire, std::move(request),
@@ -100,15 +100,15 @@ void QueueLeaders::Watch(const QueueSeat& seat, Callback<Result<bool>> done) {
 }
 
 void QueueLeaders::Acknowledge(AcknowledgeRecords request, Callback<Result<Acknowledged>> done) {
-  const auto leader = shared_.forwarding.RemoteLeader(request.seat.where, scope_);
+  const auto leader = shared_.forwarding.RemoteLeader(request.worker.where, scope_);
   if (leader == nullptr)
     return shared_.broker.queues().Acknowledge(std::move(request), std::move(done));
-  auto forwarded = RequestAt<v1::AcknowledgeRequest>(request.seat);
+  auto forwarded = RequestAt<v1::AcknowledgeRequest>(request.worker);
   for (const Acknowledgement& one : request.acknowledgements) {
     v1::AcknowledgeRequest::Range* range = forwarded.add_ranges();
     range->set_first(one.offsets.first);
     range->set_end(one.offsets.end);
-    range->set_outcome(static_cast<v1::Settlement::Outcome>(one.verdict));
+    range->set_outcome(static_cast<v1::Settlement::Outcome>(one.type));
     if (one.delay_ms) range->set_delay_ms(*one.delay_ms);
   }
   Forward<QueueAsync, v1::AcknowledgeRequest, v1::AcknowledgeResponse>(

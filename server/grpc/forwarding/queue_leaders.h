@@ -15,9 +15,10 @@ class QueueLeaders {
 
   /// Has the queue read its topics. Unlike the others, it is repeated until the scope ends.
   void Bind(const QueueHeartbeat& binding, Callback<Status> done);
-  void Acquire(const QueueSeat& seat, int32_t max_records, Callback<Result<AcquiredRecords>> done);
+  void Acquire(const QueueWorkerRef& worker, int32_t max_records,
+               Callback<Result<AcquiredRecords>> done);
   /// It alone ends when the scope is cancelled: the others change something.
-  void Watch(const QueueSeat& seat, Callback<Result<bool>> done);
+  void Watch(const QueueWorkerRef& worker, Callback<Result<bool>> done);
   void Acknowledge(AcknowledgeRecords request, Callback<Result<Acknowledged>> done);
 
  private:

@@ -2,18 +2,17 @@
 
 namespace jangada::server::grpc_api {
 
-HeldDeliveries::Held* HeldDeliveries::Find(const RecordPlace& place) {
-  const auto found = held_.find(place);
+HeldDeliveries::Held* HeldDeliveries::Find(const RecordId& id) {
+  const auto found = held_.find(id);
   return found == held_.end() ? nullptr : &found->second;
 }
 
-std::vector<RecordPlace> HeldDeliveries::OlderThan(TimePoint Held::* moment,
-                                                   TimePoint limit) const {
-  std::vector<RecordPlace> places;
-  for (const auto& [place, held] : held_) {
-    if (held.*moment <= limit) places.push_back(place);
+std::vector<RecordId> HeldDeliveries::OlderThan(TimePoint Held::* time, TimePoint limit) const {
+  std::vector<RecordId> ids;
+  for (const auto& [id, held] : held_) {
+    if (held.*time <= limit) ids.push_back(id);
   }
-  return places;
+  return ids;
 }
 
 }  // namespace jangada::server::grpc_api

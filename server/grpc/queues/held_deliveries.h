@@ -11,10 +11,10 @@
 
 namespace jangada::server::grpc_api {
 
-struct RecordPlace {
+struct RecordId {
   TopicPartition where;
   int64_t offset = 0;
-  friend auto operator<=>(const RecordPlace&, const RecordPlace&) = default;
+  friend auto operator<=>(const RecordId&, const RecordId&) = default;
 };
 
 class HeldDeliveries {
@@ -26,15 +26,15 @@ class HeldDeliveries {
 
   size_t size() const { return held_.size(); }
   /// nullptr: it is not held.
-  Held* Find(const RecordPlace& place);
-  void Put(const RecordPlace& place, const Held& held) { held_[place] = held; }
-  void Erase(const RecordPlace& place) { held_.erase(place); }
+  Held* Find(const RecordId& id);
+  void Put(const RecordId& id, const Held& held) { held_[id] = held; }
+  void Erase(const RecordId& id) { held_.erase(id); }
 
   /// Those for which `moment` is `limit` or earlier, ascending.
-  std::vector<RecordPlace> OlderThan(TimePoint Held::* moment, TimePoint limit) const;
+  std::vector<RecordId> OlderThan(TimePoint Held::* time, TimePoint limit) const;
 
  private:
-  std::map<RecordPlace, Held> held_;
+  std::map<RecordId, Held> held_;
 };
 
 }  // namespace jangada::server::grpc_api

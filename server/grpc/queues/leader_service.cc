@@ -16,19 +16,21 @@ namespace jangada::server::grpc_api {
 namespace {
 
 template <class Request>
-Result<QueueSeat> SeatOf(const Request& request) {
+Result<QueueWorkerRef> WorkerOf(const Request& request) {
   if (request.worker_id().empty() || request.worker_id().size() > kMaxQueueMemberBytes) {
     return Invalid("worker_id must have 1 to 256 bytes.");
   }
-  return QueueSeat{request.queue(), request.worker_id(), {request.topic(), request.partition()}};
+  return QueueWorkerRef{
+      request.queue(), request.worker_id(), {request.topic(), request.partition()}};
 }
 
 /// The partition keeps a wait that was given up for a while, but the call must end at once.
-void WatchFor(UnaryCall* call, QueueSeat seat, int64_t wait_us, v1::AcquireResponse* response) {
+void WatchFor(UnaryCall* call, QueueWorkerRef worker, int64_t wait_us,
+              v1::AcquireResponse* response) {
   ServiceContext& shared = call->shared();
   const std::shared_ptr<CancellationToken> cancellation = call->scope().cancellation;
   const uint64_t stopping_id = shared.stopping.OnCancel([cancellation] { cancellation->Cancel(); });
-  const auto end = [call, response, stopping_id, where = seat.where,
+  const auto end = [call, response, stopping_id, where = worker.where,
                     ended = std::make_shared<std::atomic<bool>>()](const Result<bool>& has_more) {
     if (ended->exchange(true)) return;
     call->shared().stopping.Forget(stopping_id);
@@ -36,7 +38,7 @@ void WatchFor(UnaryCall* call, QueueSeat seat, int64_t wait_us, v1::AcquireRespo
     response->set_has_more(*has_more);
     call->Answer();
   };
-  shared.broker.queues().Watch({std::move(seat), wait_us, cancellation}, end);
+  shared.broker.queues().Watch({std::move(worker), wait_us, cancellation}, end);
   cancellation->OnCancel([end] { end(Stopping()); });
 }
 
@@ -50,7 +52,7 @@ void FillAcquired(UnaryCall* call, const AcquiredRecords& acquired, v1::AcquireR
     v1::AcquireResponse::Range* to = response->add_ranges();
     to->set_first(range.offsets.first);
     to->set_end(range.offsets.end);
-    to->set_delivery_count(range.deliveries);
+    to->set_delivery_count(range.delivery_count);
   }
   response->set_lock_ms(acquired.lock_ms);
   response->set_is_suspect(acquired.is_suspect);
@@ -65,10 +67,10 @@ void FillAcquired(UnaryCall* call, const AcquiredRecords& acquired, v1::AcquireR
 
 void ServeAcquire(UnaryCall* call, const v1::AcquireRequest* request,
                   v1::AcquireResponse* response) {
-  const Result<QueueSeat> seat = SeatOf(*request);
-  if (!call->Passes(seat)) return;
+  const Result<QueueWorkerRef> worker = WorkerOf(*request);
+  if (!call->Passes(worker)) return;
   if (request->max_records() <= 0) {
-    return WatchFor(call, *seat, int64_t{request->max_wait_ms()} * 1000, response);
+    return WatchFor(call, *worker, int64_t{request->max_wait_ms()} * 1000, response);
   }
   const QuotaPacer pacer(call->shared(), call->admission(), call->scope(),
                          quotas::Direction::kFetch);
@@ -76,7 +78,8 @@ void ServeAcquire(UnaryCall* call, const v1::AcquireRequest* request,
     return call->Fail(
         {ErrorCode::kThrottled, "The caller is over its quota, or reads too slowly."});
   }
-  const auto on_acquired = [call, response, where = seat->where](Result<AcquiredRecords> acquired) {
+  const auto on_acquired = [call, response,
+                            where = worker->where](Result<AcquiredRecords> acquired) {
     if (!acquired.ok()) return call->Fail(acquired.error(), where);
     const bool is_costly = IsCostlyToServe(acquired->batches, v1::RECORD_FORMAT_BATCHES);
     call->shared().RunByCost(is_costly, call->scope().turn,
@@ -84,7 +87,7 @@ void ServeAcquire(UnaryCall* call, const v1::AcquireRequest* request,
                                FillAcquired(call, acquired, response);
                              });
   };
-  call->broker().queues().Acquire({.seat = *seat,
+  call->broker().queues().Acquire({.worker = *worker,
                                    .max_records = request->max_records(),
                                    .abandoned = call->scope().cancellation},
                                   on_acquired);
@@ -92,12 +95,12 @@ void ServeAcquire(UnaryCall* call, const v1::AcquireRequest* request,
 
 void ServeAcknowledge(UnaryCall* call, const v1::AcknowledgeRequest* request,
                       v1::AcknowledgeResponse* response) {
-  const Result<QueueSeat> seat = SeatOf(*request);
-  if (!call->Passes(seat)) return;
+  const Result<QueueWorkerRef> worker = WorkerOf(*request);
+  if (!call->Passes(worker)) return;
   if (request->ranges_size() > QueueWorker::kMaxInFlight) {
     return call->Fail(Invalid("A request has at most 10,000 ranges."));
   }
-  AcknowledgeRecords settled{*seat};
+  AcknowledgeRecords settled{*worker};
   for (const v1::AcknowledgeRequest::Range& range : request->ranges()) {
     if (!call->Passes(CheckOutcome(range.outcome(), range.delay_ms()))) return;
     if (range.first() < 0 || range.end() <= range.first()) {
@@ -105,10 +108,10 @@ void ServeAcknowledge(UnaryCall* call, const v1::AcknowledgeRequest* request,
     }
     settled.acknowledgements.push_back(
         {{range.first(), range.end()},
-         VerdictOf(range.outcome()),
+         AcknowledgeTypeOf(range.outcome()),
          range.has_delay_ms() ? std::optional(range.delay_ms()) : std::nullopt});
   }
-  call->broker().queues().Acknowledge(std::move(settled), [call, response, where = seat->where](
+  call->broker().queues().Acknowledge(std::move(settled), [call, response, where = worker->where](
                                                               const Result<Acknowledged>& answer) {
     if (!answer.ok()) return call->Fail(answer.error(), where);
     for (const OffsetRange& offsets : answer->not_held) {

@@ -11,7 +11,9 @@
 namespace jangada::server::grpc_api {
 
 /// REQUIRES: the outcome is one of the five.
-inline Verdict VerdictOf(v1::Settlement::Outcome outcome) { return static_cast<Verdict>(outcome); }
+inline AcknowledgeType AcknowledgeTypeOf(v1::Settlement::Outcome outcome) {
+  return static_cast<AcknowledgeType>(outcome);
+}
 
 inline Status CheckOutcome(v1::Settlement::Outcome outcome, int64_t delay_ms) {
   if (outcome < v1::Settlement::ACCEPT || outcome > v1::Settlement::RETURN) {

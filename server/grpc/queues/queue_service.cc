@@ -177,8 +177,8 @@ Result<std::vector<QueueOrder>> OrdersFor(const v1::QueuePlaces& places, const Q
   return orders;
 }
 
-void CarryOut(UnaryCall* call, const v1::QueuePlaces& places, const QueueOrder& order,
-              google::protobuf::RepeatedPtrField<v1::QueueOutcome>* out) {
+void ExecuteOrder(UnaryCall* call, const v1::QueuePlaces& places, const QueueOrder& order,
+                  google::protobuf::RepeatedPtrField<v1::QueueOutcome>* out) {
   WithQueue(
       call, order.queue, /*must_exist=*/true, [call, &places, order, out](const QueuePtr& queue) {
         const auto orders = OrdersFor(places, *queue, *call->broker().metadata(), order);
@@ -213,13 +213,13 @@ void ServeResetQueue(UnaryCall* call, const v1::ResetQueueRequest* request,
       .where = {},
       .timestamp_ms = start_ms->value_or(kLatestOffset)};
   if (request->start().has_offset()) order.offset = request->start().offset();
-  CarryOut(call, request->places(), order, response->mutable_partitions());
+  ExecuteOrder(call, request->places(), order, response->mutable_partitions());
 }
 
 void ServeRedriveQueue(UnaryCall* call, const v1::RedriveQueueRequest* request,
                        v1::RedriveQueueResponse* response) {
-  CarryOut(call, request->places(), {QueueOrder::Kind::kRedrive, request->queue(), {}},
-           response->mutable_partitions());
+  ExecuteOrder(call, request->places(), {QueueOrder::Kind::kRedrive, request->queue(), {}},
+               response->mutable_partitions());
 }
 
 }  // namespace

@@ -19,7 +19,7 @@ namespace {
 
 constexpr int64_t kWorkerTickUs = 250'000;
 /// So often a silent node shows that it is alive, and the caller's rights are checked again.
-constexpr int kTicksOfSignOfLife = 4;
+constexpr int kTicksBetweenKeepalives = 4;
 /// An ending stream waits so long at most for the answers to its settlements.
 constexpr int64_t kLastAnswersUs = kDefaultCallUs;
 constexpr int64_t kLastAnswersOfStopUs = 1'000'000;
@@ -53,11 +53,11 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   void Tick();
   /// `held`: see QueueWorker::Leave.
   void End(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
-           int64_t patience_us = kLastAnswersUs);
+           int64_t timeout_us = kLastAnswersUs);
   void Fail(const Error& error);
-  void GoOn();
+  void Advance();
   void WithholdDenied();
-  void WriteOn();
+  void WriteNext();
 
   ServiceContext& shared_;
   Intake intake_;
@@ -66,22 +66,22 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   CallScope scope_;
   std::shared_ptr<QueueStreamCall> self_;
   uint64_t stopping_id_ = 0;
-  grpc::ByteBuffer arrived_;  // the read's
-  grpc::ByteBuffer leaving_;  // the write's
+  grpc::ByteBuffer read_buffer_;   // the read's
+  grpc::ByteBuffer write_buffer_;  // the write's
   Strand strand_;
 
   // On the strand.
-  std::unique_ptr<WorkerLine> line_;
+  std::unique_ptr<WorkerContext> worker_context_;
   std::unique_ptr<QueueWorker> worker_;  // null until the admission
   v1::ReceiveRequest subscription_;
-  AnswerBudget::Share leaving_share_;
+  AnswerBudget::Share write_share_;
   int ticks_ = 0;
   bool is_reading_ = false;  // or parsing
   bool is_writing_ = false;
   bool is_half_closed_ = false;
-  bool has_spoken_ = true;  // since the last sign of life
-  bool owes_sign_of_life_ = false;
-  bool is_gone_ = false;  // nobody hears us any more
+  bool has_written_ = true;  // since the last sign of life
+  bool is_keepalive_due_ = false;
+  bool is_disconnected_ = false;  // nobody hears us any more
   std::optional<grpc::Status> ending_;
   TimePoint end_by_;
   bool is_finished_ = false;
@@ -103,13 +103,13 @@ void QueueStreamCall::OnAdmission(Admission admission) {
   const auto post = [weak = weak_from_this()](Callback<> task) {
     if (const auto call = weak.lock()) call->Post(std::move(task));
   };
-  line_ = std::make_unique<WorkerLine>(shared_, admission_, scope_, post);
-  worker_ = std::make_unique<QueueWorker>(*line_);
-  if (is_gone_) return End(grpc::Status::CANCELLED, std::nullopt);
+  worker_context_ = std::make_unique<WorkerContext>(shared_, admission_, scope_, post);
+  worker_ = std::make_unique<QueueWorker>(*worker_context_);
+  if (is_disconnected_) return End(grpc::Status::CANCELLED, std::nullopt);
   if (!admission_.ok()) return End(admission_.refusal(), std::nullopt);
   admission_.WhenTokenEnds(
-      line_->Then<>([this] { End(admission_.Reauthenticate(), std::nullopt); }));
-  stopping_id_ = shared_.stopping.OnCancel(line_->Then<>([this] {
+      worker_context_->OnStrand<>([this] { End(admission_.Reauthenticate(), std::nullopt); }));
+  stopping_id_ = shared_.stopping.OnCancel(worker_context_->OnStrand<>([this] {
     End(StatusOf(Stopping(), nullptr, shared_.broker), std::nullopt, kLastAnswersOfStopUs);
   }));
   Tick();
@@ -120,7 +120,7 @@ void QueueStreamCall::Post(Callback<> task) {
   strand_.Post([self, task = std::move(task)]() mutable {
     if (self->is_finished_) return;
     task();
-    if (self->worker_) self->GoOn();
+    if (self->worker_) self->Advance();
   });
 }
 
@@ -133,25 +133,25 @@ void QueueStreamCall::OnReadDone(bool ok) {
   Post([this, ok] {
     if (ending_) return;
     if (ok) return Parse();
-    is_half_closed_ = owes_sign_of_life_ = true;
+    is_half_closed_ = is_keepalive_due_ = true;
   });
 }
 
 void QueueStreamCall::Parse() {
-  auto take = line_->Then<grpc::Status, Status, v1::ReceiveRequest>(
+  auto take = worker_context_->OnStrand<grpc::Status, Status, v1::ReceiveRequest>(
       [this](const grpc::Status& expanded, const Status& parsed,
              const v1::ReceiveRequest& request) {
         is_reading_ = false;
         if (!expanded.ok()) return End(expanded, v1::Settlement::RETRY);
         parsed.ok() ? OnRequest(request) : Fail(parsed.error());
       });
-  shared_.RunByCost(IsCostlyToRead(arrived_), scope_.turn,
+  shared_.RunByCost(IsCostlyToRead(read_buffer_), scope_.turn,
                     [self = shared_from_this(), most = shared_.options.max_message_bytes,
                      take = std::move(take)]() mutable {
                       v1::ReceiveRequest request;
-                      const grpc::Status expanded = Expand(self->arrived_, most);
+                      const grpc::Status expanded = Expand(self->read_buffer_, most);
                       const Result<size_t> weight =
-                          expanded.ok() ? ParseRequest(self->arrived_, &request) : size_t{0};
+                          expanded.ok() ? ParseRequest(self->read_buffer_, &request) : size_t{0};
                       take(expanded, weight.ok() ? Status() : weight.error(), std::move(request));
                     });
 }
@@ -167,7 +167,7 @@ void QueueStreamCall::OnRequest(const v1::ReceiveRequest& request) {
   }
   const grpc::Status allowed = subscription_.has_subscribe() ? CheckAccess() : grpc::Status::OK;
   if (!allowed.ok()) return End(allowed, std::nullopt);
-  if (const Status taken = worker_->Take(request); !taken.ok()) return Fail(taken.error());
+  if (const Status taken = worker_->HandleRequest(request); !taken.ok()) return Fail(taken.error());
   if (request.detach()) End(grpc::Status::OK, std::nullopt);
 }
 
@@ -178,10 +178,10 @@ grpc::Status QueueStreamCall::CheckAccess() const {
 }
 
 void QueueStreamCall::Tick() {
-  RunAfter(kWorkerTickUs, line_->Then<>([this] { Tick(); }));
+  RunAfter(kWorkerTickUs, worker_context_->OnStrand<>([this] { Tick(); }));
   worker_->OnTick();
-  if (++ticks_ % kTicksOfSignOfLife != 0 || ending_ || !subscription_.has_subscribe()) return;
-  if (!std::exchange(has_spoken_, false)) owes_sign_of_life_ = true;
+  if (++ticks_ % kTicksBetweenKeepalives != 0 || ending_ || !subscription_.has_subscribe()) return;
+  if (!std::exchange(has_written_, false)) is_keepalive_due_ = true;
   if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) End(allowed, std::nullopt);
 }
 
@@ -190,16 +190,16 @@ void QueueStreamCall::Tick() {
 void QueueStreamCall::OnWriteDone(bool ok) {
   Post([this, ok] {
     is_writing_ = false;
-    leaving_share_ = {};
-    is_gone_ = is_gone_ || !ok;
-    if (is_gone_) return End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
-    if (is_half_closed_ && !owes_sign_of_life_) End(grpc::Status::OK, v1::Settlement::RETURN);
+    write_share_ = {};
+    is_disconnected_ = is_disconnected_ || !ok;
+    if (is_disconnected_) return End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
+    if (is_half_closed_ && !is_keepalive_due_) End(grpc::Status::OK, v1::Settlement::RETURN);
   });
 }
 
 void QueueStreamCall::OnCancel() {
   Post([this] {
-    is_gone_ = true;
+    is_disconnected_ = true;
     if (worker_) End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
   });
 }
@@ -209,25 +209,27 @@ void QueueStreamCall::Fail(const Error& error) {
 }
 
 void QueueStreamCall::End(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
-                          int64_t patience_us) {
-  end_by_ = ending_ ? std::min(end_by_, AfterNow(patience_us)) : AfterNow(patience_us);
+                          int64_t timeout_us) {
+  end_by_ = ending_ ? std::min(end_by_, AfterNow(timeout_us)) : AfterNow(timeout_us);
   if (ending_) return;
   ending_ = status;
   worker_->Leave(held);
   scope_.cancellation->Cancel();
 }
 
-void QueueStreamCall::GoOn() {
+void QueueStreamCall::Advance() {
   if (!ending_ && !worker_->failure().ok()) Fail(worker_->failure().error());
-  if (!is_half_closed_) worker_->GoOn();
+  if (!is_half_closed_) worker_->Advance();
   WithholdDenied();
-  WriteOn();
+  WriteNext();
   if (!ending_) {
-    const size_t open = worker_->unanswered() + static_cast<size_t>(line_->outbox.settled_size());
-    if (open < QueueWorker::kMaxInFlight && !std::exchange(is_reading_, true)) StartRead(&arrived_);
+    const size_t open =
+        worker_->unanswered() + static_cast<size_t>(worker_context_->outbox.settled_size());
+    if (open < QueueWorker::kMaxInFlight && !std::exchange(is_reading_, true))
+      StartRead(&read_buffer_);
     return;
   }
-  const bool awaits_answers = worker_->unanswered() > 0 || worker_->is_taking();
+  const bool awaits_answers = worker_->unanswered() > 0 || worker_->is_acquiring();
   if (is_writing_ || (awaits_answers && Now() < end_by_)) return;
   is_finished_ = true;
   shared_.meter.Ended(admission_.rule(), ending_->error_code());
@@ -236,23 +238,23 @@ void QueueStreamCall::GoOn() {
 
 /// A deny holds at once, also for records that are locked already.
 void QueueStreamCall::WithholdDenied() {
-  if (is_writing_ || line_->outbox.deliveries_size() == 0) return;
+  if (is_writing_ || worker_context_->outbox.deliveries_size() == 0) return;
   const Status allowed = admission_.Authorize(subscription_);
   if (allowed.ok()) return;
-  line_->outbox.clear_deliveries();
+  worker_context_->outbox.clear_deliveries();
   End(StatusOf(allowed.error(), nullptr, shared_.broker), v1::Settlement::RETURN);
 }
 
-void QueueStreamCall::WriteOn() {
-  v1::ReceiveResponse& outbox = line_->outbox;
-  const bool has_news =
+void QueueStreamCall::WriteNext() {
+  v1::ReceiveResponse& outbox = worker_context_->outbox;
+  const bool has_content =
       outbox.has_subscribed() || outbox.deliveries_size() > 0 || outbox.settled_size() > 0;
-  if (is_writing_ || is_gone_ || !(has_news || owes_sign_of_life_)) return;
-  leaving_ = ToWire(std::exchange(outbox, {}));
-  leaving_share_ = std::exchange(line_->outbox_share, {});
-  is_writing_ = has_spoken_ = true;
-  owes_sign_of_life_ = false;
-  StartWrite(&leaving_);
+  if (is_writing_ || is_disconnected_ || !(has_content || is_keepalive_due_)) return;
+  write_buffer_ = ToWire(std::exchange(outbox, {}));
+  write_share_ = std::exchange(worker_context_->outbox_share, {});
+  is_writing_ = has_written_ = true;
+  is_keepalive_due_ = false;
+  StartWrite(&write_buffer_);
 }
 
 }  // namespace

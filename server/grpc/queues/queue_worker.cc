@@ -19,28 +19,26 @@ constexpr int64_t kLongestRenewalUs = 10'000'000;
 /// A last delivery waits so long for its worker to finish all else. Then another may take it.
 constexpr int64_t kLongestWaitAloneUs = 2'000'000;
 
-RecordPlace PlaceOf(const v1::Settlement& one) {
-  return {{one.topic(), one.partition()}, one.offset()};
-}
+RecordId IdOf(const v1::Settlement& one) { return {{one.topic(), one.partition()}, one.offset()}; }
 
-RecordPlace PlaceOf(const v1::ReceiveResponse::Delivery& one) {
+RecordId IdOf(const v1::ReceiveResponse::Delivery& one) {
   return {{one.topic(), one.partition()}, one.record().offset()};
 }
 
-v1::Settlement SettlementOf(const RecordPlace& place, v1::Settlement::Outcome outcome) {
+v1::Settlement SettlementOf(const RecordId& id, v1::Settlement::Outcome outcome) {
   v1::Settlement settlement;
-  settlement.set_topic(place.where.topic);
-  settlement.set_partition(place.where.partition);
-  settlement.set_offset(place.offset);
+  settlement.set_topic(id.where.topic);
+  settlement.set_partition(id.where.partition);
+  settlement.set_offset(id.offset);
   settlement.set_outcome(outcome);
   return settlement;
 }
 
-std::vector<v1::Settlement> SettlementsOf(const std::vector<RecordPlace>& places,
+std::vector<v1::Settlement> SettlementsOf(const std::vector<RecordId>& ids,
                                           v1::Settlement::Outcome outcome) {
   std::vector<v1::Settlement> settlements;
-  settlements.reserve(places.size());
-  for (const RecordPlace& place : places) settlements.push_back(SettlementOf(place, outcome));
+  settlements.reserve(ids.size());
+  for (const RecordId& id : ids) settlements.push_back(SettlementOf(id, outcome));
   return settlements;
 }
 
@@ -58,13 +56,15 @@ std::string NewWorkerId() {
 
 }  // namespace
 
-QueueWorker::QueueWorker(WorkerLine& line)
-    : line_(line), feed_(line, [this](RecordFeed::Load load) { OnLoad(std::move(load)); }) {}
+QueueWorker::QueueWorker(WorkerContext& context)
+    : context_(context), feed_(context, [this](RecordFeed::DeliveryBatch delivery_batch) {
+        OnDeliveries(std::move(delivery_batch));
+      }) {}
 
 // ---- what the client says ----
 
-Status QueueWorker::Take(const v1::ReceiveRequest& request) {
-  if (request.has_subscribe() != line_.queue.empty()) {
+Status QueueWorker::HandleRequest(const v1::ReceiveRequest& request) {
+  if (request.has_subscribe() != context_.queue.empty()) {
     return Invalid("The first message of the stream must have subscribe, and no other.");
   }
   if (request.has_subscribe()) TRY(Subscribe(request.subscribe()));
@@ -74,14 +74,14 @@ Status QueueWorker::Take(const v1::ReceiveRequest& request) {
   Settlements to_send;
   Status taken;
   for (const v1::Settlement& one : request.settlements()) {
-    if (taken.ok()) taken = TakeSettlement(one, to_send);
+    if (taken.ok()) taken = HandleSettlement(one, to_send);
   }
   Send(std::move(to_send), Origin::kClient);
   return taken;
 }
 
 Status QueueWorker::Subscribe(const v1::ReceiveRequest::Subscribe& subscribe) {
-  TRY(CheckQueueName(*line_.shared.broker.metadata(), subscribe.queue()));
+  TRY(CheckQueueName(*context_.shared.broker.metadata(), subscribe.queue()));
   if (subscribe.topics().empty()) return Invalid("subscribe must name a topic.");
   if (subscribe.max_in_flight() < 0 || subscribe.max_in_flight() > kMaxInFlight) {
     return Invalid("max_in_flight must be from 0 to 10,000.");
@@ -89,38 +89,38 @@ Status QueueWorker::Subscribe(const v1::ReceiveRequest::Subscribe& subscribe) {
   if (subscribe.max_work_ms() < 0 || subscribe.max_work_ms() > kLongestWorkMs) {
     return Invalid("max_work_ms must be from 0 to a day.");
   }
-  line_.queue = subscribe.queue();
-  line_.worker_id = subscribe.worker_id().empty() ? NewWorkerId() : subscribe.worker_id();
+  context_.queue = subscribe.queue();
+  context_.worker_id = subscribe.worker_id().empty() ? NewWorkerId() : subscribe.worker_id();
   max_in_flight_ = std::max(subscribe.max_in_flight(), 1);
   max_work_us_ = 1000 * (subscribe.max_work_ms() > 0 ? subscribe.max_work_ms() : kDefaultWorkMs);
-  heartbeat_ = {.queue = line_.queue,
-                .member = line_.worker_id,
+  heartbeat_ = {.queue = context_.queue,
+                .member = context_.worker_id,
                 .topics = std::vector(subscribe.topics().begin(), subscribe.topics().end()),
-                .client_id = subscribe.client_id().empty() ? line_.admission.client_id()
+                .client_id = subscribe.client_id().empty() ? context_.admission.client_id()
                                                            : subscribe.client_id(),
-                .client_host = "/" + line_.admission.caller().host,
-                .owner = line_.scope.owner,
+                .client_host = "/" + context_.admission.caller().host,
+                .owner = context_.scope.owner,
                 .by_grpc = true};
   subscribed_at_ = Now();
   Heartbeat();
   return failure_;
 }
 
-Status QueueWorker::TakeSettlement(const v1::Settlement& settlement, Settlements& to_send) {
+Status QueueWorker::HandleSettlement(const v1::Settlement& settlement, Settlements& to_send) {
   TRY(CheckOutcome(settlement.outcome(), settlement.delay_ms()));
   if (!heartbeat_.topics || std::ranges::count(*heartbeat_.topics, settlement.topic()) == 0 ||
       settlement.offset() < 0 || settlement.offset() == INT64_MAX) {
     return Invalid("A settlement must have the topic, partition and offset of its delivery.");
   }
-  const RecordPlace place = PlaceOf(settlement);
+  const RecordId id = IdOf(settlement);
   if (settlement.outcome() != v1::Settlement::RENEW) {
-    held_.Erase(place);
-    overdue_.erase(place);
+    held_.Erase(id);
+    overdue_.erase(id);
     to_send.push_back(settlement);
-  } else if (HeldDeliveries::Held* held = held_.Find(place)) {
+  } else if (HeldDeliveries::Held* held = held_.Find(id)) {
     held->since = Now();
-  } else if (held_.size() < kMaxInFlight && !overdue_.contains(place)) {
-    held_.Put(place, {.since = Now(), .locked_at = {}});  // of the worker's last stream
+  } else if (held_.size() < kMaxInFlight && !overdue_.contains(id)) {
+    held_.Put(id, {.since = Now(), .locked_at = {}});  // of the worker's last stream
   }
   return {};
 }
@@ -129,8 +129,9 @@ Status QueueWorker::TakeSettlement(const v1::Settlement& settlement, Settlements
 
 void QueueWorker::Heartbeat() {
   heartbeat_at_ = TimePoint::max();
-  line_.shared.broker.queues().Heartbeat(
-      heartbeat_, line_.Then<QueueAssignment>([this](const auto& got) { OnAssignment(got); }));
+  context_.shared.broker.queues().Heartbeat(
+      heartbeat_,
+      context_.OnStrand<QueueAssignment>([this](const auto& got) { OnAssignment(got); }));
 }
 
 /// A worker that has its partitions goes on with them while the coordinator is away.
@@ -138,18 +139,18 @@ void QueueWorker::OnAssignment(const QueueAssignment& assignment) {
   if (is_leaving_) return;
   if (assignment.error != GroupError::kNone) {
     const Error error = ErrorOfHeartbeat(assignment);
-    const bool may_pass = error.code == ErrorCode::kUnavailable &&
-                          (is_listed_ || MicrosUntil(subscribed_at_) > -kDefaultCallUs);
-    if (!may_pass) failure_ = error;
+    const bool is_transient = error.code == ErrorCode::kUnavailable &&
+                              (has_joined_ || MicrosUntil(subscribed_at_) > -kDefaultCallUs);
+    if (!is_transient) failure_ = error;
     heartbeat_at_ = Now();
     return;
   }
   heartbeat_.epoch = assignment.epoch;
   heartbeat_at_ = AfterNow(int64_t{assignment.interval_ms} * 1000);
   if (!assignment.partitions) return;
-  if (!std::exchange(is_listed_, true)) {
-    v1::ReceiveResponse::Subscribed& subscribed = *line_.outbox.mutable_subscribed();
-    subscribed.set_worker_id(line_.worker_id);
+  if (!std::exchange(has_joined_, true)) {
+    v1::ReceiveResponse::Subscribed& subscribed = *context_.outbox.mutable_subscribed();
+    subscribed.set_worker_id(context_.worker_id);
     for (const std::string& topic : heartbeat_.topics.value_or(std::vector<std::string>())) {
       if (std::ranges::count(*assignment.partitions, topic, &AssignedPartitions::topic) > 0)
         continue;
@@ -161,46 +162,46 @@ void QueueWorker::OnAssignment(const QueueAssignment& assignment) {
 
 // ---- records ----
 
-void QueueWorker::GoOn() {
+void QueueWorker::Advance() {
   if (is_leaving_) return;
-  if (last_chance_ && held_.Find(*last_chance_) == nullptr) {
-    last_chance_.reset();
-    kept_back_.reset();
+  if (last_delivery_ && held_.Find(*last_delivery_) == nullptr) {
+    last_delivery_.reset();
+    withheld_.reset();
   }
   if (held_.size() == 1) {
-    if (auto alone = std::exchange(kept_back_, std::nullopt)) Deliver(*std::move(alone));
+    if (auto alone = std::exchange(withheld_, std::nullopt)) Deliver(*std::move(alone));
   }
-  if (last_chance_ || line_.outbox.deliveries_size() > 0) return;
-  feed_.Take(max_in_flight_ - static_cast<int32_t>(held_.size() + overdue_.size()));
+  if (last_delivery_ || context_.outbox.deliveries_size() > 0) return;
+  feed_.Acquire(max_in_flight_ - static_cast<int32_t>(held_.size() + overdue_.size()));
 }
 
-void QueueWorker::OnLoad(RecordFeed::Load load) {
-  Send(SettlementsOf(load.unreadable, v1::Settlement::RETRY), Origin::kNode);
+void QueueWorker::OnDeliveries(RecordFeed::DeliveryBatch delivery_batch) {
+  Send(SettlementsOf(delivery_batch.unreadable, v1::Settlement::RETRY), Origin::kNode);
   Settlements unwanted;
-  for (const v1::ReceiveResponse::Delivery& one : load.deliveries) {
-    if (is_leaving_) unwanted.push_back(SettlementOf(PlaceOf(one), v1::Settlement::RETURN));
-    if (!is_leaving_) held_.Put(PlaceOf(one), {Now(), Now()});
+  for (const v1::ReceiveResponse::Delivery& one : delivery_batch.deliveries) {
+    if (is_leaving_) unwanted.push_back(SettlementOf(IdOf(one), v1::Settlement::RETURN));
+    if (!is_leaving_) held_.Put(IdOf(one), {Now(), Now()});
   }
   if (is_leaving_) return Send(std::move(unwanted), Origin::kNode);
-  const bool is_last = load.is_suspect && !load.deliveries.empty() &&
-                       load.deliveries[0].delivery_count() >= Config().delivery_limit;
-  if (!is_last) return Deliver(std::move(load));
-  last_chance_ = PlaceOf(load.deliveries[0]);
-  kept_back_ = std::move(load);
+  const bool is_last = delivery_batch.is_suspect && !delivery_batch.deliveries.empty() &&
+                       delivery_batch.deliveries[0].delivery_count() >= Config().delivery_limit;
+  if (!is_last) return Deliver(std::move(delivery_batch));
+  last_delivery_ = IdOf(delivery_batch.deliveries[0]);
+  withheld_ = std::move(delivery_batch);
 }
 
 QueueConfig QueueWorker::Config() const {
-  const auto queue = FindQueue(*line_.shared.broker.metadata(), line_.queue);
+  const auto queue = FindQueue(*context_.shared.broker.metadata(), context_.queue);
   return queue == nullptr ? QueueConfig() : queue->config;
 }
 
-void QueueWorker::Deliver(RecordFeed::Load load) {
-  line_.outbox_share = line_.shared.consume_bytes.ShareOf(line_.admission.caller().host);
-  line_.outbox_share.GrowTo(load.bytes);
-  for (v1::ReceiveResponse::Delivery& one : load.deliveries) {
-    HeldDeliveries::Held* held = held_.Find(PlaceOf(one));
+void QueueWorker::Deliver(RecordFeed::DeliveryBatch delivery_batch) {
+  context_.outbox_share = context_.shared.consume_bytes.ShareOf(context_.admission.caller().host);
+  context_.outbox_share.GrowTo(delivery_batch.bytes);
+  for (v1::ReceiveResponse::Delivery& one : delivery_batch.deliveries) {
+    HeldDeliveries::Held* held = held_.Find(IdOf(one));
     if (held != nullptr) held->since = Now();
-    *line_.outbox.add_deliveries() = std::move(one);
+    *context_.outbox.add_deliveries() = std::move(one);
   }
 }
 
@@ -208,33 +209,32 @@ void QueueWorker::Deliver(RecordFeed::Load load) {
 
 void QueueWorker::Send(Settlements settlements, Origin origin) {
   std::map<TopicPartition, Settlements> by_partition;
-  for (v1::Settlement& one : settlements)
-    by_partition[PlaceOf(one).where].push_back(std::move(one));
+  for (v1::Settlement& one : settlements) by_partition[IdOf(one).where].push_back(std::move(one));
   for (auto& [where, some] : by_partition) SendToLeader(std::move(some), origin);
 }
 
 void QueueWorker::SendToLeader(Settlements of_partition, Origin origin) {
-  AcknowledgeRecords request{line_.SeatAt(PlaceOf(of_partition.front()).where)};
+  AcknowledgeRecords request{context_.WorkerAt(IdOf(of_partition.front()).where)};
   std::vector<Acknowledgement>& list = request.acknowledgements;
   for (const v1::Settlement& one : of_partition) {
-    Acknowledgement next{{one.offset(), one.offset() + 1}, VerdictOf(one.outcome())};
+    Acknowledgement next{{one.offset(), one.offset() + 1}, AcknowledgeTypeOf(one.outcome())};
     if (one.has_delay_ms()) next.delay_ms = one.delay_ms();
-    if (!list.empty() && list.back().offsets.end == one.offset() &&
-        list.back().verdict == next.verdict && list.back().delay_ms == next.delay_ms) {
+    if (!list.empty() && list.back().offsets.end == one.offset() && list.back().type == next.type &&
+        list.back().delay_ms == next.delay_ms) {
       ++list.back().offsets.end;
     } else {
       list.push_back(next);
     }
   }
-  const bool renews = list.front().verdict == Verdict::kRenew;
+  const bool renews = list.front().type == AcknowledgeType::kRenew;
   (renews ? renewals_ : unanswered_) += of_partition.size();
-  line_.leaders.Acknowledge(
-      std::move(request),
-      line_.Then<Result<Acknowledged>>([this, sent = std::move(of_partition), origin, renews,
-                                        sent_at = Now()](const Result<Acknowledged>& answer) {
-        (renews ? renewals_ : unanswered_) -= sent.size();
-        OnAcknowledged(sent, origin, sent_at, answer);
-      }));
+  context_.leaders.Acknowledge(std::move(request),
+                               context_.OnStrand<Result<Acknowledged>>(
+                                   [this, sent = std::move(of_partition), origin, renews,
+                                    sent_at = Now()](const Result<Acknowledged>& answer) {
+                                     (renews ? renewals_ : unanswered_) -= sent.size();
+                                     OnAcknowledged(sent, origin, sent_at, answer);
+                                   }));
 }
 
 void QueueWorker::OnAcknowledged(const Settlements& sent, Origin origin, TimePoint sent_at,
@@ -248,88 +248,89 @@ void QueueWorker::OnAcknowledged(const Settlements& sent, Origin origin, TimePoi
   for (const v1::Settlement& one : sent) {
     const bool is_lost = has_moved || not_held.contains(one.offset());
     if (origin == Origin::kClient) {
-      v1::ReceiveResponse::Settled& settled = *line_.outbox.add_settled();
+      v1::ReceiveResponse::Settled& settled = *context_.outbox.add_settled();
       *settled.mutable_settlement() = one;
       if (answer.ok() && !is_lost) continue;
       *settled.mutable_error() =
-          DetailOf(is_lost ? NotHeld() : answer.error(), nullptr, line_.shared.broker);
+          DetailOf(is_lost ? NotHeld() : answer.error(), nullptr, context_.shared.broker);
       continue;
     }
-    HeldDeliveries::Held* held = held_.Find(PlaceOf(one));
+    HeldDeliveries::Held* held = held_.Find(IdOf(one));
     // It may have been settled and delivered again meanwhile.
     if (one.outcome() != v1::Settlement::RENEW || held == nullptr || held->locked_at > sent_at)
       continue;
     if (is_lost) {
-      Lose(PlaceOf(one), NotHeld());
+      ReportLost(IdOf(one), NotHeld());
     } else if (answer.ok()) {
       held->locked_at = sent_at;
     }
   }
 }
 
-void QueueWorker::Lose(const RecordPlace& place, const Error& why) {
-  held_.Erase(place);
-  v1::ReceiveResponse::Settled& settled = *line_.outbox.add_settled();
-  *settled.mutable_settlement() = SettlementOf(place, v1::Settlement::OUTCOME_UNSPECIFIED);
-  *settled.mutable_error() = DetailOf(why, nullptr, line_.shared.broker);
+void QueueWorker::ReportLost(const RecordId& id, const Error& why) {
+  held_.Erase(id);
+  v1::ReceiveResponse::Settled& settled = *context_.outbox.add_settled();
+  *settled.mutable_settlement() = SettlementOf(id, v1::Settlement::OUTCOME_UNSPECIFIED);
+  *settled.mutable_error() = DetailOf(why, nullptr, context_.shared.broker);
 }
 
 // ---- time ----
 
 void QueueWorker::OnTick() {
-  if (is_leaving_ || line_.queue.empty()) return;
+  if (is_leaving_ || context_.queue.empty()) return;
   if (Now() >= heartbeat_at_) Heartbeat();
   feed_.OnTick();
-  if (held_.size() > 0) KeepLocks();
+  if (held_.size() > 0) MaintainLocks();
 }
 
-void QueueWorker::KeepLocks() {
+void QueueWorker::MaintainLocks() {
   using Held = HeldDeliveries::Held;
   const QueueConfig config = Config();
   const int64_t lock_us = config.lock_ms * 1000;
   const int64_t work_us = config.allows_renewal ? max_work_us_ : std::min(max_work_us_, lock_us);
-  if (kept_back_ && last_chance_) {
-    const RecordPlace place = *last_chance_;
-    const Held* held = held_.Find(place);
+  if (withheld_ && last_delivery_) {
+    const RecordId id = *last_delivery_;
+    const Held* held = held_.Find(id);
     if (held != nullptr && held->since < AfterNow(-std::min(work_us / 2, kLongestWaitAloneUs))) {
-      held_.Erase(place);
-      Send({SettlementOf(place, v1::Settlement::RETURN)}, Origin::kNode);
+      held_.Erase(id);
+      Send({SettlementOf(id, v1::Settlement::RETURN)}, Origin::kNode);
     }
   }
-  const std::vector<RecordPlace> overdue = held_.OlderThan(&Held::since, AfterNow(-work_us));
-  for (const RecordPlace& place : overdue) {
-    Lose(place, {ErrorCode::kFailedPrecondition,
-                 "The record was not settled in time, and another worker may get it; renew it, or "
-                 "raise max_work_ms."});
-    overdue_.insert(place);
+  const std::vector<RecordId> overdue = held_.OlderThan(&Held::since, AfterNow(-work_us));
+  for (const RecordId& id : overdue) {
+    ReportLost(id,
+               {ErrorCode::kFailedPrecondition,
+                "The record was not settled in time, and another worker may get it; renew it, or "
+                "raise max_work_ms."});
+    overdue_.insert(id);
   }
   Send(SettlementsOf(overdue, v1::Settlement::RETRY), Origin::kNode);
   if (!config.allows_renewal || renewals_ > kMaxInFlight) return;
   const TimePoint stale = AfterNow(-std::min(lock_us / 3, kLongestRenewalUs));
-  const std::vector<RecordPlace> renewed = held_.OlderThan(&Held::locked_at, stale);
+  const std::vector<RecordId> renewed = held_.OlderThan(&Held::locked_at, stale);
   Send(SettlementsOf(renewed, v1::Settlement::RENEW), Origin::kNode);
 }
 
 void QueueWorker::Leave(std::optional<v1::Settlement::Outcome> outcome) {
-  if (std::exchange(is_leaving_, true) || line_.queue.empty()) return;
+  if (std::exchange(is_leaving_, true) || context_.queue.empty()) return;
   Settlements unseen;
   const auto add_unseen = [&](const auto& deliveries) {
     for (const v1::ReceiveResponse::Delivery& one : deliveries) {
-      held_.Erase(PlaceOf(one));
-      unseen.push_back(SettlementOf(PlaceOf(one), v1::Settlement::RETURN));
+      held_.Erase(IdOf(one));
+      unseen.push_back(SettlementOf(IdOf(one), v1::Settlement::RETURN));
     }
   };
-  if (kept_back_) add_unseen(kept_back_->deliveries);
-  add_unseen(line_.outbox.deliveries());
-  line_.outbox.clear_deliveries();
+  if (withheld_) add_unseen(withheld_->deliveries);
+  add_unseen(context_.outbox.deliveries());
+  context_.outbox.clear_deliveries();
   Send(std::move(unseen), Origin::kNode);
   if (!outcome) return;
   Send(SettlementsOf(held_.OlderThan(&HeldDeliveries::Held::since, TimePoint::max()), *outcome),
        Origin::kNode);
   ++unanswered_;
-  line_.shared.broker.queues().Heartbeat(
-      {line_.queue, line_.worker_id, QueueHeartbeat::kLeaves},
-      line_.Then<QueueAssignment>([this](const QueueAssignment&) { --unanswered_; }));
+  context_.shared.broker.queues().Heartbeat(
+      {context_.queue, context_.worker_id, QueueHeartbeat::kLeaves},
+      context_.OnStrand<QueueAssignment>([this](const QueueAssignment&) { --unanswered_; }));
 }
 
 }  // namespace jangada::server::grpc_api

@@ -18,12 +18,12 @@ class QueueWorker {
   static constexpr int32_t kMaxInFlight = 10'000;
 
   /// `line` outlives the worker.
-  explicit QueueWorker(WorkerLine& line);
+  explicit QueueWorker(WorkerContext& context);
 
   /// An error ends the stream.
-  Status Take(const v1::ReceiveRequest& request);
+  Status HandleRequest(const v1::ReceiveRequest& request);
   /// Asks for records if there is room. After each task of the strand.
-  void GoOn();
+  void Advance();
   /// A few times a second.
   void OnTick();
   /// No more records are sent. Those that are held get `outcome`; nullopt: their locks stay, for
@@ -34,7 +34,7 @@ class QueueWorker {
   const Status& failure() const { return failure_; }
   /// Settlements that are not answered yet.
   size_t unanswered() const { return unanswered_; }
-  bool is_taking() const { return feed_.is_taking(); }
+  bool is_acquiring() const { return feed_.is_acquiring(); }
 
  private:
   using Settlements = std::vector<v1::Settlement>;
@@ -44,25 +44,26 @@ class QueueWorker {
   QueueConfig Config() const;
   void Heartbeat();
   void OnAssignment(const QueueAssignment& assignment);
-  void OnLoad(RecordFeed::Load load);
-  void Deliver(RecordFeed::Load load);
-  Status TakeSettlement(const v1::Settlement& settlement, Settlements& to_send);
+  void OnDeliveries(RecordFeed::DeliveryBatch delivery_batch);
+  void Deliver(RecordFeed::DeliveryBatch delivery_batch);
+  Status HandleSettlement(const v1::Settlement& settlement, Settlements& to_send);
   void Send(Settlements settlements, Origin origin);
   void SendToLeader(Settlements of_partition, Origin origin);
   void OnAcknowledged(const Settlements& sent, Origin origin, TimePoint sent_at,
                       const Result<Acknowledged>& answer);
-  void Lose(const RecordPlace& place, const Error& why);
-  void KeepLocks();
+  void ReportLost(const RecordId& id, const Error& why);
+  void MaintainLocks();
 
-  WorkerLine& line_;
+  WorkerContext& context_;
   RecordFeed feed_;
   HeldDeliveries held_;
   /// No longer held. They keep their room until the client settles them: it may hang.
-  std::set<RecordPlace> overdue_;
+  std::set<RecordId> overdue_;
   /// A held record in its last delivery. It may kill its worker, or have failed beside one that
   /// did, so the client has no other beside it.
-  std::optional<RecordPlace> last_chance_;
-  std::optional<RecordFeed::Load> kept_back_;  // that record, until the client has nothing else
+  std::optional<RecordId> last_delivery_;
+  std::optional<RecordFeed::DeliveryBatch>
+      withheld_;  // that record, until the client has nothing else
   QueueHeartbeat heartbeat_;
   int32_t max_in_flight_ = 1;
   int64_t max_work_us_ = 0;
@@ -70,7 +71,7 @@ class QueueWorker {
   TimePoint heartbeat_at_ = TimePoint::max();
   size_t unanswered_ = 0;
   size_t renewals_ = 0;  // that are under way
-  bool is_listed_ = false;
+  bool has_joined_ = false;
   bool is_leaving_ = false;
   Status failure_;
 };

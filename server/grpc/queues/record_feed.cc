@@ -13,12 +13,13 @@ constexpr size_t kLargestDeliveryBytes = 256 << 20;
 
 /// Each batch is unpacked once. The records between the ranges are decoded for nothing, but a batch
 /// comes whole only if a good part of it is acquired.
-RecordFeed::Load LoadOf(const TopicPartition& where, const AcquiredRecords& acquired) {
-  RecordFeed::Load load{.is_suspect = acquired.is_suspect};
+RecordFeed::DeliveryBatch DeliveryBatchOf(const TopicPartition& where,
+                                          const AcquiredRecords& acquired) {
+  RecordFeed::DeliveryBatch delivery_batch{.is_suspect = acquired.is_suspect};
   std::map<int64_t, int32_t> wanted;  // the deliveries of each offset
   for (const AcquiredRange& range : acquired.ranges) {
     for (int64_t at = range.offsets.first; at < range.offsets.end; ++at)
-      wanted[at] = range.deliveries;
+      wanted[at] = range.delivery_count;
   }
   for (const FetchedBatch& batch : acquired.batches) {
     const Result<int64_t> end = EndOffsetOf(batch);
@@ -28,23 +29,24 @@ RecordFeed::Load LoadOf(const TopicPartition& where, const AcquiredRecords& acqu
       google::protobuf::RepeatedPtrField<v1::Record> records;
       const Result<Appended> appended =
           AppendRecords(batch, next->first, last + 1, SIZE_MAX, &records, kLargestDeliveryBytes);
-      const int64_t goes_on_at =
+      const int64_t resume_offset =
           std::max(next->first + 1, appended.ok() ? appended->next_offset : 0);
       for (v1::Record& record : records) {
         const auto node = wanted.extract(record.offset());
         if (node.empty()) continue;
-        load.bytes += record.ByteSizeLong();
-        v1::ReceiveResponse::Delivery& delivery = *load.deliveries.Add();
+        delivery_batch.bytes += record.ByteSizeLong();
+        v1::ReceiveResponse::Delivery& delivery = *delivery_batch.deliveries.Add();
         delivery.set_topic(where.topic);
         delivery.set_partition(where.partition);
         delivery.set_delivery_count(node.mapped());
         *delivery.mutable_record() = std::move(record);
       }
-      next = wanted.lower_bound(goes_on_at);
+      next = wanted.lower_bound(resume_offset);
     }
   }
-  for (const auto& [offset, deliveries] : wanted) load.unreadable.push_back({where, offset});
-  return load;
+  for (const auto& [offset, deliveries] : wanted)
+    delivery_batch.unreadable.push_back({where, offset});
+  return delivery_batch;
 }
 
 }  // namespace
@@ -71,36 +73,39 @@ void RecordFeed::Set(const TopicPartition& where, State state) {
   const auto found = partitions_.find(where);
   if (found == partitions_.end()) return;
   found->second = state;
-  if (state == State::kHasRecords && std::ranges::count(turns_, where) == 0)
-    turns_.push_back(where);
+  if (state == State::kHasRecords && std::ranges::count(ready_partitions_, where) == 0)
+    ready_partitions_.push_back(where);
 }
 
 void RecordFeed::Watch(const TopicPartition& where) {
-  if (!partitions_.contains(where) || line_.scope.cancellation->cancelled()) return;
+  if (!partitions_.contains(where) || context_.scope.cancellation->cancelled()) return;
   Set(where, State::kWatched);
-  line_.leaders.Watch(line_.SeatAt(where),
-                      line_.Then<Result<bool>>([this, where](const Result<bool>& has_records) {
-                        if (has_records.ok() && !*has_records) return Watch(where);
-                        Set(where, has_records.ok() ? State::kHasRecords : State::kFailed);
-                      }));
+  context_.leaders.Watch(
+      context_.WorkerAt(where),
+      context_.OnStrand<Result<bool>>([this, where](const Result<bool>& has_records) {
+        if (has_records.ok() && !*has_records) return Watch(where);
+        Set(where, has_records.ok() ? State::kHasRecords : State::kFailed);
+      }));
 }
 
-void RecordFeed::Take(int32_t room) {
-  while (!turns_.empty() && !partitions_.contains(turns_.front())) turns_.pop_front();
-  if (is_taking_ || room <= 0 || turns_.empty()) return;
-  is_taking_ = true;
-  AnswerBudget::Share probe = line_.shared.consume_bytes.ShareOf(line_.admission.caller().host);
-  const int64_t pause_us = probe.TryResize(1) ? line_.pacer.DebtUs() : kMaxBackoffUs;
+void RecordFeed::Acquire(int32_t room) {
+  while (!ready_partitions_.empty() && !partitions_.contains(ready_partitions_.front()))
+    ready_partitions_.pop_front();
+  if (is_acquiring_ || room <= 0 || ready_partitions_.empty()) return;
+  is_acquiring_ = true;
+  AnswerBudget::Share probe =
+      context_.shared.consume_bytes.ShareOf(context_.admission.caller().host);
+  const int64_t pause_us = probe.TryResize(1) ? context_.pacer.DebtUs() : kMaxBackoffUs;
   if (pause_us > 0) {
     return RunAfter(std::min(pause_us, kMaxBackoffUs),
-                    line_.Then<>([this] { is_taking_ = false; }));
+                    context_.OnStrand<>([this] { is_acquiring_ = false; }));
   }
-  const TopicPartition where = std::move(turns_.front());
-  turns_.pop_front();
-  line_.leaders.Acquire(line_.SeatAt(where), room,
-                        line_.Then<Result<AcquiredRecords>>([this, where](auto acquired) {
-                          OnAcquired(where, std::move(acquired));
-                        }));
+  const TopicPartition where = std::move(ready_partitions_.front());
+  ready_partitions_.pop_front();
+  context_.leaders.Acquire(context_.WorkerAt(where), room,
+                           context_.OnStrand<Result<AcquiredRecords>>([this, where](auto acquired) {
+                             OnAcquired(where, std::move(acquired));
+                           }));
 }
 
 void RecordFeed::OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired) {
@@ -110,21 +115,22 @@ void RecordFeed::OnAcquired(const TopicPartition& where, Result<AcquiredRecords>
     Watch(where);
   }
   if (!acquired.ok() || acquired->ranges.empty()) {
-    is_taking_ = false;
+    is_acquiring_ = false;
     return;
   }
   const bool is_costly = IsCostlyToServe(acquired->batches, v1::RECORD_FORMAT_RECORDS);
   size_t stored_bytes = 0;
   for (const FetchedBatch& batch : acquired->batches) stored_bytes += batch.bytes.size();
-  auto hand_on = line_.Then<Load>([this, stored_bytes](Load load) {
-    is_taking_ = false;
-    line_.pacer.Charge(std::min(stored_bytes, load.bytes));
-    on_load_(std::move(load));
-  });
-  line_.shared.RunByCost(
-      is_costly, line_.scope.turn,
-      [where, acquired = *std::move(acquired), hand_on = std::move(hand_on)]() mutable {
-        hand_on(LoadOf(where, acquired));
+  auto on_decoded =
+      context_.OnStrand<DeliveryBatch>([this, stored_bytes](DeliveryBatch delivery_batch) {
+        is_acquiring_ = false;
+        context_.pacer.Charge(std::min(stored_bytes, delivery_batch.bytes));
+        on_deliveries_(std::move(delivery_batch));
+      });
+  context_.shared.RunByCost(
+      is_costly, context_.scope.turn,
+      [where, acquired = *std::move(acquired), on_decoded = std::move(on_decoded)]() mutable {
+        on_decoded(DeliveryBatchOf(where, acquired));
       });
 }
 

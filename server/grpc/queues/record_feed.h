@@ -9,29 +9,29 @@
 #include <vector>
 
 #include "server/grpc/queues/held_deliveries.h"
-#include "server/grpc/queues/worker_line.h"
+#include "server/grpc/queues/worker_context.h"
 
 namespace jangada::server::grpc_api {
 
 class RecordFeed {
  public:
-  struct Load {
+  struct DeliveryBatch {
     google::protobuf::RepeatedPtrField<v1::ReceiveResponse::Delivery> deliveries = {};
-    std::vector<RecordPlace> unreadable = {};  // locked, but no plain record can hold them
+    std::vector<RecordId> unreadable = {};  // locked, but no plain record can hold them
     bool is_suspect = false;
     size_t bytes = 0;
   };
 
   /// `line` outlives the feed.
-  RecordFeed(WorkerLine& line, std::function<void(Load)> on_load)
-      : line_(line), on_load_(std::move(on_load)) {}
+  RecordFeed(WorkerContext& context, std::function<void(DeliveryBatch)> on_deliveries)
+      : context_(context), on_deliveries_(std::move(on_deliveries)) {}
 
   void Assign(const std::vector<AssignedPartitions>& assignment);
   /// Asks for up to so many records, unless it is busy, over its quota, or knows of none.
-  void Take(int32_t room);
+  void Acquire(int32_t room);
   /// Partitions that have failed are tried again.
   void OnTick();
-  bool is_taking() const { return is_taking_; }
+  bool is_acquiring() const { return is_acquiring_; }
 
  private:
   enum class State : uint8_t { kHasRecords, kWatched, kFailed };
@@ -40,11 +40,11 @@ class RecordFeed {
   void Set(const TopicPartition& where, State state);
   void OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired);
 
-  WorkerLine& line_;
-  const std::function<void(Load)> on_load_;
+  WorkerContext& context_;
+  const std::function<void(DeliveryBatch)> on_deliveries_;
   std::map<TopicPartition, State> partitions_;
-  std::deque<TopicPartition> turns_;  // those that have records, and some that had
-  bool is_taking_ = false;            // or pausing for the quota
+  std::deque<TopicPartition> ready_partitions_;  // those that have records, and some that had
+  bool is_acquiring_ = false;                    // or pausing for the quota
 };
 
 }  // namespace jangada::server::grpc_api

@@ -108,7 +108,7 @@ void ShareFetchWork::Acquire(size_t source) {
   share_.Reserve(max_bytes, kMinFetchBytes);
   if (share_.bytes() == 0) return Pause(kLeastSharePauseUs, source);
   call_.broker().queues().Acquire(
-      {.seat = exchange_.SeatAt(sources_[source].where),
+      {.worker = exchange_.WorkerAt(sources_[source].where),
        .max_records = request.max_records,
        .is_exact = request.acquire_mode == ShareFetchRequest::kRecordLimit,
        .max_bytes = share_.bytes(),
@@ -161,7 +161,7 @@ void ShareFetchWork::Watch() {
   const auto self = shared_from_this();
   for (size_t source = 0; source < sources_.size() && !round->is_decided; ++source) {
     call_.broker().queues().Watch(
-        {exchange_.SeatAt(sources_[source].where), left_us, round->over},
+        {exchange_.WorkerAt(sources_[source].where), left_us, round->over},
         [held, round, source](const Result<bool>& has_records) {
           const bool is_news = !has_records.ok() || *has_records;
           if ((!is_news && --round->unanswered > 0) || round->is_decided.exchange(true)) return;
@@ -196,7 +196,7 @@ void ShareFetchWork::Answer() {
     for (const FetchedBatch& batch : part.acquired.batches) AddServedBatch(batch, &answer.records);
     for (const AcquiredRange& range : part.acquired.ranges) {
       answer.acquired.push_back(
-          {range.offsets.first, range.offsets.end - 1, static_cast<int16_t>(range.deliveries)});
+          {range.offsets.first, range.offsets.end - 1, static_cast<int16_t>(range.delivery_count)});
     }
   }
   call_.Answer(response, std::move(share_));

@@ -22,11 +22,11 @@ bool ReadAcknowledgements(const std::vector<ShareTopic::Batch>& batches,
     if (batch.types.size() != 1 && std::ssize(batch.types) != count) return false;
     int64_t first = batch.first_offset;
     for (const int8_t type : batch.types) {
-      if (type < 0 || type > static_cast<int8_t>(Verdict::kRenew)) return false;
-      const auto verdict = static_cast<Verdict>(type);
+      if (type < 0 || type > static_cast<int8_t>(AcknowledgeType::kRenew)) return false;
+      const auto acknowledge_type = static_cast<AcknowledgeType>(type);
       const int64_t end = first + (batch.types.size() == 1 ? count : 1);
-      if (out.empty() || out.back().verdict != verdict || out.back().offsets.end != first) {
-        out.push_back({{first, end}, verdict});
+      if (out.empty() || out.back().type != acknowledge_type || out.back().offsets.end != first) {
+        out.push_back({{first, end}, acknowledge_type});
       }
       out.back().offsets.end = first = end;
     }
@@ -60,7 +60,7 @@ void CloseShareSessions(HandlerContext& shared, uint64_t connection) {
       const auto topic = index->topics.find(place.topic_id);
       if (topic == index->topics.end()) continue;
       shared.broker.queues().Acknowledge(
-          {.seat = {key.group, key.member, {topic->second->name, place.partition}},
+          {.worker = {key.group, key.member, {topic->second->name, place.partition}},
            .releases_rest = true},
           [](const Result<Acknowledged>&) {});
     }
@@ -135,7 +135,8 @@ void ShareExchange::Acknowledge(Callback<> done) {
         !Resolve(place, &where).ok()) {
       continue;
     }
-    requests.emplace_back(place, AcknowledgeRecords{SeatAt(where), std::move(list), is_closing()});
+    requests.emplace_back(place,
+                          AcknowledgeRecords{WorkerAt(where), std::move(list), is_closing()});
   }
   const auto left = std::make_shared<Latch>(static_cast<int>(requests.size()) + 1, std::move(done));
   for (auto& [place, request] : requests) {

@@ -58,7 +58,7 @@ class ShareExchange {
   /// Hands the acknowledgements to their partitions. This object must live until `done`.
   void Acknowledge(Callback<> done);
 
-  QueueSeat SeatAt(const TopicPartition& where) const {
+  QueueWorkerRef WorkerAt(const TopicPartition& where) const {
     return {step_.key.group, step_.key.member, where};
   }
   /// The partitions of the session that the caller may read, beginning with the one whose turn it

@@ -23,26 +23,28 @@ Acquirer::~Acquirer() {
 
 void Acquirer::Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done) {
   calls_.push_back({std::move(request), std::move(done)});
-  Pump();
+  ServeCalls();
 }
 
 void Acquirer::DropBatches() {
   fresh_.Clear();
   retried_.Clear();
-  excerpts_.Clear();
+  due_records_.Clear();
 }
 
 // ---- what goes next ----
 
 bool Acquirer::IsFull() const {
   const size_t runs = std::max(core_.table.runs(), core_.applied().unfinished.size());
-  if (runs < kModestRuns) return false;
+  if (runs < kGuaranteedRuns) return false;
   return runs >= kMaxRuns || core_.memory().runs >= core_.memory().max_runs ||
          core_.partition.state().queues().unfinished_runs() >= kMaxRunsOfPartition;
 }
 
-int64_t Acquirer::LockRoom() const {
-  return journal_.is_refused() ? 0 : core_.config.max_locks - core_.table.records(Phase::kLocked);
+int64_t Acquirer::LocksLeft() const {
+  return journal_.is_refused()
+             ? 0
+             : core_.config.max_locks - core_.table.records(RecordState::kAcquired);
 }
 
 /// A long run falls apart as its records fail with different delays. So at the limit the pieces go
@@ -51,29 +53,32 @@ std::optional<Acquirer::Candidate> Acquirer::Choose() const {
   const DeliveryTable& table = core_.table;
   const OffsetRange visible{0, core_.end_offset()};
   const bool is_crowded = table.runs() >= kMaxRuns;
-  const int64_t from = detour_.first_offset();
-  const auto* ready = is_crowded ? table.Last(Phase::kReady) : nullptr;
-  if (ready == nullptr || ready->offsets.first < from) ready = table.FirstReadyFrom(from);
-  if (ready != nullptr) {
-    const size_t waiting_runs = table.runs(Phase::kDelayed) + table.runs(Phase::kCondemned);
-    const bool would_crowd = waiting_runs >= kMaxRuns + kMaxRuns / 4 && ready->offsets.size() > 1;
-    const OffsetRange offsets = ready->offsets.Within(visible);
+  const int64_t from = fallback_.first_offset();
+  const auto* available = is_crowded ? table.Last(RecordState::kAvailable) : nullptr;
+  if (available == nullptr || available->offsets.first < from)
+    available = table.FirstAvailableFrom(from);
+  if (available != nullptr) {
+    const size_t waiting_runs =
+        table.runs(RecordState::kDelayed) + table.runs(RecordState::kArchiving);
+    const bool would_crowd =
+        waiting_runs >= kMaxRuns + kMaxRuns / 4 && available->offsets.size() > 1;
+    const OffsetRange offsets = available->offsets.Within(visible);
     if (would_crowd || offsets.empty()) return std::nullopt;
-    return Candidate{offsets, ready->value.deliveries};
+    return Candidate{offsets, available->value.delivery_count};
   }
   if (table.next() < from || table.next() >= visible.end || IsFull()) return std::nullopt;
   return Candidate{.offsets = {table.next(), visible.end}, .is_new = true};
 }
 
 bool Acquirer::IsSuspect(const Candidate& candidate) const {
-  return candidate.deliveries >=
+  return candidate.delivery_count >=
          std::max<int64_t>(1, core_.config.delivery_limit - kSingleAttempts);
 }
 
 // ---- serving the calls ----
 
-void Acquirer::Pump() {
-  if (std::exchange(is_pumping_, true)) return;
+void Acquirer::ServeCalls() {
+  if (std::exchange(is_serving_, true)) return;
   for (int steps = 0; !waits_ && !calls_.empty(); ++steps) {
     if (steps == kStepsOfTurn) {
       waits_ = true;
@@ -82,14 +87,14 @@ void Acquirer::Pump() {
       Answer();
     }
   }
-  is_pumping_ = false;
+  is_serving_ = false;
   if (is_idle() && core_.memory().kept_bytes > core_.memory().max_kept_bytes()) DropBatches();
   core_.on_change();
 }
 
 void Acquirer::Resume() {
   waits_ = false;
-  Pump();
+  ServeCalls();
 }
 
 void Acquirer::Answer() {
@@ -97,14 +102,14 @@ void Acquirer::Answer() {
   calls_.pop_front();
   if (call.request.abandoned != nullptr && call.request.abandoned->cancelled()) {
     std::vector<OffsetRange> not_held;
-    for (const AcquiredRange& range : call.parcel.ranges()) {
-      core_.table.Settle(call.request.seat.member, {range.offsets, Verdict::kReturn}, core_.Now(),
-                         &not_held);
+    for (const AcquiredRange& range : call.builder.ranges()) {
+      core_.table.Acknowledge(call.request.worker.member, {range.offsets, AcknowledgeType::kReturn},
+                              core_.Now(), &not_held);
     }
-    call.parcel = {};
+    call.builder = {};
   }
-  if (!call.failure.ok() && call.parcel.records() == 0) return call.done(call.failure.error());
-  AcquiredRecords acquired = std::move(call.parcel).Pack();
+  if (!call.failure.ok() && call.builder.records() == 0) return call.done(call.failure.error());
+  AcquiredRecords acquired = std::move(call.builder).Build();
   acquired.lock_ms = core_.config.lock_ms;
   acquired.is_suspect = call.is_suspect;
   acquired.has_more = HasWork();
@@ -112,41 +117,41 @@ void Acquirer::Answer() {
 }
 
 bool Acquirer::Step(Call& call) {
-  const int64_t taken = call.parcel.records();
+  const int64_t taken = call.builder.records();
   if (!call.failure.ok() || call.is_suspect || taken >= call.request.max_records) return false;
-  std::optional<Candidate> candidate = LockRoom() > 0 ? Choose() : std::nullopt;
+  std::optional<Candidate> candidate = LocksLeft() > 0 ? Choose() : std::nullopt;
   if (!candidate || (taken > 0 && IsSuspect(*candidate))) return false;
-  std::optional<BatchWindow::Stretch> stretch = fresh_.Find(candidate->offsets.first);
-  if (!stretch) stretch = retried_.Find(candidate->offsets.first);
-  if (!stretch) stretch = excerpts_.Find(candidate->offsets.first);
-  if (!stretch) {
+  std::optional<BatchWindow::Extent> extent = fresh_.Find(candidate->offsets.first);
+  if (!extent) extent = retried_.Find(candidate->offsets.first);
+  if (!extent) extent = due_records_.Find(candidate->offsets.first);
+  if (!extent) {
     if (++call.reads > kMostReadsOfCall) return false;
     Read(*candidate);
     return true;
   }
-  candidate->offsets = candidate->offsets.Within(stretch->offsets);
-  if (stretch->batch != nullptr) return TakeFrom(stretch->batch, *candidate, call);
+  candidate->offsets = candidate->offsets.Within(extent->offsets);
+  if (extent->batch != nullptr) return TakeFrom(extent->batch, *candidate, call);
   core_.table.Skip(candidate->offsets);
   return true;
 }
 
 /// REQUIRES: the candidate lies within the batch.
 bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candidate, Call& call) {
-  if (!call.parcel.MayAdd(*batch)) return false;
+  if (!call.builder.MayAdd(*batch)) return false;
   const OffsetRange all = candidate.offsets;
-  int64_t wanted = call.request.max_records - call.parcel.records();
+  int64_t wanted = call.request.max_records - call.builder.records();
   if (!call.request.is_exact && all.size() - wanted <= call.request.max_records)
     wanted = all.size();
-  wanted = IsSuspect(candidate) ? 1 : std::min({wanted, all.size(), LockRoom()});
+  wanted = IsSuspect(candidate) ? 1 : std::min({wanted, all.size(), LocksLeft()});
   OffsetRange offsets{all.first, all.first + wanted};
-  const bool heeds_dates = candidate.is_new && core_.config.heeds_deliver_at;
+  const bool honours_due_dates = candidate.is_new && core_.config.heeds_deliver_at;
   if (const std::optional<UnpackedBatch>& unpacked = batch->unpacked) {
     offsets = unpacked->Filled(offsets);
     if (offsets.empty()) {
       core_.table.Skip(unpacked->Hole(all));
       return true;
     }
-    const auto delayed = heeds_dates
+    const auto delayed = honours_due_dates
                              ? unpacked->FirstDelayed(offsets, core_.AgreedDateMs().value_or(0))
                              : std::nullopt;
     if (delayed && delayed->offset == offsets.first) {
@@ -154,17 +159,18 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
       return true;
     }
     if (delayed) offsets.end = delayed->offset;
-  } else if (heeds_dates || batch->has_holes() || Parcel::IsWorthSlicing(*batch, wanted)) {
+  } else if (honours_due_dates || batch->has_holes() ||
+             AcquiredRecordsBuilder::IsWorthSlicing(*batch, wanted)) {
     Unpack(batch);
     return true;
   }
-  if (call.parcel.records() > 0 &&
-      call.parcel.BytesWith(*batch, offsets) > call.request.max_bytes) {
+  if (call.builder.records() > 0 &&
+      call.builder.BytesWith(*batch, offsets) > call.request.max_bytes) {
     return false;
   }
-  core_.table.Lock(offsets, candidate.deliveries, call.request.seat.member,
+  core_.table.Lock(offsets, candidate.delivery_count, call.request.worker.member,
                    core_.executor().NowUs());
-  call.parcel.Add(batch, {offsets, candidate.deliveries + 1});
+  call.builder.Add(batch, {offsets, candidate.delivery_count + 1});
   call.is_suspect = IsSuspect(candidate);
   return true;
 }
@@ -174,7 +180,7 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
 void Acquirer::Read(const Candidate& candidate) {
   waits_ = true;
   if (!candidate.is_new) {
-    for (const auto& batch : retried_.batches()) excerpts_.Cut(*batch, core_.table, core_.Now());
+    for (const auto& batch : retried_.batches()) due_records_.Add(*batch, core_.table, core_.Now());
     retried_.Clear();
   }
   const int64_t offset = candidate.offsets.first;
@@ -191,7 +197,7 @@ void Acquirer::Read(const Candidate& candidate) {
       read = Error{ErrorCode::kUnavailable, "the partition's log is being rewritten; try again"};
     }
     if (core_.partition.state().IsRemote(offset)) {
-      detour_.Begin(offset);
+      fallback_.Begin(offset);
       return Resume();
     }
     if (read.error().code == ErrorCode::kDataCorrupt) damage_ = read.error().message;
@@ -223,7 +229,7 @@ void Acquirer::Unpack(const std::shared_ptr<KeptBatch>& batch) {
     Resume();
   };
   RunAside(
-      is_cheap ? nullptr : core_.partition.options().workers, core_.turn, core_.executor(),
+      is_cheap ? nullptr : core_.partition.options().workers, core_.caller_key, core_.executor(),
       [stored = batch->stored] { return UnpackedBatch::Of(stored); }, core_.IfAlive(on_unpacked));
 }
 

@@ -7,10 +7,10 @@
 #include <deque>
 #include <optional>
 
+#include "server/partition/queues/acquired_records_builder.h"
 #include "server/partition/queues/batch_window.h"
-#include "server/partition/queues/bucket_detour.h"
-#include "server/partition/queues/excerpts.h"
-#include "server/partition/queues/parcel.h"
+#include "server/partition/queues/due_record_cache.h"
+#include "server/partition/queues/local_read_fallback.h"
 #include "server/partition/queues/settle_journal.h"
 
 namespace jangada::server::queues {
@@ -18,10 +18,10 @@ namespace jangada::server::queues {
 class Acquirer {
  public:
   /// Unfinished runs of one queue, and of all queues of a partition. Beyond them no new records are
-  /// taken, except by a queue that has less than kModestRuns.
+  /// taken, except by a queue that has less than kGuaranteedRuns.
   static constexpr size_t kMaxRuns = 100'000;
   static constexpr size_t kMaxRunsOfPartition = 200'000;
-  static constexpr size_t kModestRuns = 500;
+  static constexpr size_t kGuaranteedRuns = 500;
 
   Acquirer(QueueCore& core, const SettleJournal& journal) : core_(core), journal_(journal) {}
   ~Acquirer();
@@ -30,35 +30,37 @@ class Acquirer {
 
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
   /// Whether a worker that asked now would get records, or pass some that are none.
-  bool HasWork() const { return LockRoom() > 0 && Choose().has_value(); }
+  bool HasWork() const { return LocksLeft() > 0 && Choose().has_value(); }
   bool is_idle() const { return calls_.empty(); }
   bool IsFull() const;
   /// Why the last read failed for good; empty: it did not.
   const std::string& damage() const { return damage_; }
-  const BucketDetour& detour() const { return detour_; }
-  bool keeps_batches() const { return !fresh_.empty() || !retried_.empty() || !excerpts_.empty(); }
+  const LocalReadFallback& fallback() const { return fallback_; }
+  bool keeps_batches() const {
+    return !fresh_.empty() || !retried_.empty() || !due_records_.empty();
+  }
   void DropBatches();
-  void DropOldExcerpts(int64_t now_us) { excerpts_.Expire(now_us); }
+  void ExpireDueRecords(int64_t now_us) { due_records_.Expire(now_us); }
 
  private:
   struct Call {
     AcquireRecords request;
     Callback<Result<AcquiredRecords>> done;
-    Parcel parcel = {};
+    AcquiredRecordsBuilder builder = {};
     Status failure = {};
     int reads = 0;
     bool is_suspect = false;
   };
   struct Candidate {
     OffsetRange offsets;
-    int32_t deliveries = 0;
+    int32_t delivery_count = 0;
     bool is_new = false;
   };
 
-  void Pump();
+  void ServeCalls();
   void Resume();
   void Answer();
-  int64_t LockRoom() const;
+  int64_t LocksLeft() const;
   std::optional<Candidate> Choose() const;
   bool IsSuspect(const Candidate& candidate) const;
   /// False: the call has all that it gets.
@@ -72,9 +74,9 @@ class Acquirer {
   std::deque<Call> calls_;
   BatchWindow fresh_{core_.memory()};
   BatchWindow retried_{core_.memory()};
-  Excerpts excerpts_{core_.memory()};  // of the batches that `retried_` has held
-  BucketDetour detour_{core_};
-  bool is_pumping_ = false;
+  DueRecordCache due_records_{core_.memory()};  // of the batches that `retried_` has held
+  LocalReadFallback fallback_{core_};
+  bool is_serving_ = false;
   bool waits_ = false;  // for a read, for the workers, or for the next turn
   std::string damage_;
 };

@@ -37,14 +37,14 @@ void BatchWindow::Count(size_t bytes) {
   memory_.kept_bytes += bytes;
 }
 
-std::optional<BatchWindow::Stretch> BatchWindow::Find(int64_t offset) const {
+std::optional<BatchWindow::Extent> BatchWindow::Find(int64_t offset) const {
   if (offset < covered_.first || offset >= covered_.end) return std::nullopt;
   const auto next = std::ranges::upper_bound(batches_, offset, {},
                                              [](const auto& batch) { return batch->offsets.end; });
-  if (next == batches_.end()) return Stretch{{offset, covered_.end}, nullptr};
+  if (next == batches_.end()) return Extent{{offset, covered_.end}, nullptr};
   const OffsetRange& offsets = (*next)->offsets;
-  if (offset < offsets.first) return Stretch{{offset, offsets.first}, nullptr};
-  return Stretch{{offset, offsets.end}, *next};
+  if (offset < offsets.first) return Extent{{offset, offsets.first}, nullptr};
+  return Extent{{offset, offsets.end}, *next};
 }
 
 }  // namespace jangada::server::queues

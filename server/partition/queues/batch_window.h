@@ -18,7 +18,7 @@ struct KeptBatch {
   OffsetRange offsets;
   int32_t records = 0;
   bool is_compressed = false;
-  bool is_excerpt = false;  // it lacks records that the log has
+  bool is_partial = false;  // it lacks records that the log has
   std::optional<UnpackedBatch> unpacked = {};
 
   bool has_holes() const { return records != offsets.size(); }
@@ -26,7 +26,7 @@ struct KeptBatch {
 
 class BatchWindow {
  public:
-  struct Stretch {
+  struct Extent {
     OffsetRange offsets;
     std::shared_ptr<KeptBatch> batch;  // null: the offsets hold nothing
   };
@@ -41,7 +41,7 @@ class BatchWindow {
   void Fill(FetchResult fetched, int64_t offset);
   void Clear();
   /// From `offset` on; nullopt: the offset lies outside the window.
-  std::optional<Stretch> Find(int64_t offset) const;
+  std::optional<Extent> Find(int64_t offset) const;
   /// One of its batches was unpacked.
   void Count(size_t bytes);
   bool empty() const { return covered_.empty(); }

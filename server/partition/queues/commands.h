@@ -13,15 +13,17 @@
 namespace jangada::server::queues {
 
 /// Why a record is condemned to a dead letter. Never renumber.
-enum class Doom : uint8_t { kNone = 0, kRejected = 1, kExhausted = 2 };
+enum class DeadLetterReason : uint8_t { kNone = 0, kRejected = 1, kDeliveryLimitReached = 2 };
 
 /// A record that is not finished. Whether a worker holds it is known only to the leader.
 struct Unfinished {
-  int32_t deliveries = 0;  // that have failed
+  int32_t delivery_count = 0;  // that have failed
   /// Since 1970; 0: now. Up to a year: a delay that begins once a leader knows the date.
   int64_t due_ms = 0;
-  Doom doom = Doom::kNone;
-  static void Fields(auto& m, auto& v) { v(m.deliveries), v(m.due_ms), v(m.doom); }
+  DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
+  static void Fields(auto& m, auto& v) {
+    v(m.delivery_count), v(m.due_ms), v(m.dead_letter_reason);
+  }
   friend bool operator==(const Unfinished&, const Unfinished&) = default;
 };
 
@@ -29,9 +31,9 @@ struct Change {
   /// Never renumber.
   enum class Kind : uint8_t {
     kAccept = 0,
-    kSkip = 1,  // they hold no record that the queue may see
-    kBury = 2,  // finished as dead
-    kPut = 3,   // `unfinished` from now on, also if they were dead
+    kSkip = 1,     // they hold no record that the queue may see
+    kArchive = 2,  // finished as dead
+    kPut = 3,      // `unfinished` from now on, also if they were dead
   };
   Kind kind = Kind::kAccept;
   OffsetRange offsets;
@@ -45,7 +47,7 @@ struct Change {
 
 /// One batch of dead letters. It is fixed before it is sent, so that a new leader sends the same,
 /// and the target drops the repetition.
-struct Dispatch {
+struct DeadLetterBatch {
   GroupId target;
   int64_t producer_id = 0;
   int32_t sequence = 0;
@@ -55,7 +57,7 @@ struct Dispatch {
   static void Fields(auto& m, auto& v) {
     v(m.target), v(m.producer_id), v(m.sequence), v(m.date_ms), v(m.copies_records), v(m.offsets);
   }
-  friend bool operator==(const Dispatch&, const Dispatch&) = default;
+  friend bool operator==(const DeadLetterBatch&, const DeadLetterBatch&) = default;
 };
 
 /// Begins a queue at `start`, or resets it to there. `id`: see QueueBinding.
@@ -78,11 +80,12 @@ struct SettleQueue {
   uint64_t id = 0;
   int64_t next = 0;  // offsets below it that were not seen before are unfinished now
   std::vector<Change> changes = {};
-  bool ends_dispatch = false;
-  std::optional<Dispatch> dispatch = {};
+  bool ends_dead_letter_batch = false;
+  std::optional<DeadLetterBatch> dead_letter_batch = {};
   bool forgets_gone = false;  // a redrive has named the dead records that are gone
   static void Fields(auto& m, auto& v) {
-    v(m.id), v(m.next), v(m.changes), v(m.ends_dispatch), v(m.dispatch), v(m.forgets_gone);
+    v(m.id), v(m.next), v(m.changes), v(m.ends_dead_letter_batch), v(m.dead_letter_batch),
+        v(m.forgets_gone);
   }
   friend bool operator==(const SettleQueue&, const SettleQueue&) = default;
 };

@@ -14,8 +14,8 @@ constexpr size_t kLetterOverheadBytes = 512;
 constexpr size_t kMostCompressedLetterBytes = 16 << 20;
 constexpr Compression kLetterCompression = Compression::kZstd;
 
-std::string CauseOf(const DeadRecord& dead) {
-  std::string cause = dead.fate.doom == Doom::kRejected
+std::string ReasonTextOf(const DeadRecord& dead) {
+  std::string cause = dead.unfinished.dead_letter_reason == DeadLetterReason::kRejected
                           ? "A worker rejected the record."
                           : "The record has reached the limit of deliveries.";
   if (dead.copy == DeadRecord::Copy::kTooLarge) cause += " It is too large to be copied here.";
@@ -55,8 +55,8 @@ void CopyInto(DeadRecord& dead, const storage::RecordView& view, size_t most_byt
 
 }  // namespace
 
-size_t LetterBytes(const LetterHead& head, const DeadRecord& dead) {
-  return kLetterOverheadBytes + head.queue.size() + head.source.topic.size() +
+size_t DeadLetterBytes(const DeadLetterOrigin& origin, const DeadRecord& dead) {
+  return kLetterOverheadBytes + origin.queue.size() + origin.source.topic.size() +
          ContentBytes(dead.record);
 }
 
@@ -86,24 +86,25 @@ Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
   return copied;
 }
 
-Result<Bytes> BuildLetters(const LetterHead& head, const Dispatch& dispatch,
-                           std::span<const DeadRecord> records) {
+Result<Bytes> BuildDeadLetters(const DeadLetterOrigin& origin,
+                               const DeadLetterBatch& dead_letter_batch,
+                               std::span<const DeadRecord> records) {
   const bool compresses =
       std::ranges::count(records, DeadRecord::Copy::kCompressed, &DeadRecord::copy) > 0;
   storage::BatchBuilder builder(compresses ? kLetterCompression : Compression::kNone);
-  builder.SetProducer(dispatch.producer_id, 0, dispatch.sequence);
+  builder.SetProducer(dead_letter_batch.producer_id, 0, dead_letter_batch.sequence);
   for (const DeadRecord& dead : records) {
     Record letter = dead.record;
-    letter.timestamp_ms = dispatch.date_ms;
+    letter.timestamp_ms = dead_letter_batch.date_ms;
     const auto add = [&letter](const char* name, std::string value) {
       letter.headers.push_back({std::string("__dlq.errors.") + name, std::move(value)});
     };
-    add("topic", head.source.topic);
-    add("partition", std::to_string(head.source.partition));
+    add("topic", origin.source.topic);
+    add("partition", std::to_string(origin.source.partition));
     add("offset", std::to_string(dead.offset));
-    add("group", head.queue);
-    add("delivery.count", std::to_string(dead.fate.deliveries));
-    add("message", CauseOf(dead));
+    add("group", origin.queue);
+    add("delivery.count", std::to_string(dead.unfinished.delivery_count));
+    add("message", ReasonTextOf(dead));
     builder.Add(letter);
   }
   return builder.Build();

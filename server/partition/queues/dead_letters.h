@@ -17,18 +17,18 @@ namespace jangada::server::queues {
 struct DeadRecord {
   enum class Copy : uint8_t { kNotWanted, kWhole, kCompressed, kTooLarge, kGone };
   int64_t offset = 0;
-  Unfinished fate;
+  Unfinished unfinished;
   Copy copy = Copy::kNotWanted;
   Record record = {};  // with kWhole and kCompressed
 };
 
-struct LetterHead {
+struct DeadLetterOrigin {
   std::string queue;
   TopicPartition source;
 };
 
 /// At least what the letter takes in a batch.
-size_t LetterBytes(const LetterHead& head, const DeadRecord& dead);
+size_t DeadLetterBytes(const DeadLetterOrigin& origin, const DeadRecord& dead);
 
 /// Gives the first of `wanted` their records from `batch`, until `most_bytes` are copied, and
 /// answers them. A record of more than `most_record_bytes`, also compressed, is kTooLarge. It costs
@@ -38,7 +38,8 @@ Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
                                                 size_t most_record_bytes, size_t most_bytes);
 
 /// REQUIRES: there is a record.
-Result<Bytes> BuildLetters(const LetterHead& head, const Dispatch& dispatch,
-                           std::span<const DeadRecord> records);
+Result<Bytes> BuildDeadLetters(const DeadLetterOrigin& origin,
+                               const DeadLetterBatch& dead_letter_batch,
+                               std::span<const DeadRecord> records);
 
 }  // namespace jangada::server::queues

@@ -37,7 +37,7 @@ auto PartitionQueues::InThisTerm(F function) {
 void PartitionQueues::OnLeadershipLost() {
   ++terms_;
   changing_.clear();
-  will_reconcile_ = false;
+  is_reconcile_scheduled_ = false;
   std::exchange(leaders_, {}).clear();
 }
 
@@ -105,18 +105,18 @@ void PartitionQueues::Reconcile(bool is_current) {
 }
 
 void PartitionQueues::ConfirmMetadata() {
-  if (std::exchange(will_reconcile_, true)) return;
+  if (std::exchange(is_reconcile_scheduled_, true)) return;
   core_.options().queue_host->AwaitCurrentMetadata(
       core_.group(), InThisTerm([this](const Status& current) {
-        will_reconcile_ = false;
+        is_reconcile_scheduled_ = false;
         current.ok() ? Reconcile(true) : ReconcileLater();
       }));
 }
 
 void PartitionQueues::ReconcileLater() {
-  if (std::exchange(will_reconcile_, true)) return;
+  if (std::exchange(is_reconcile_scheduled_, true)) return;
   core_.executor().After(kOpeningPauseUs, InThisTerm([this] {
-                           will_reconcile_ = false;
+                           is_reconcile_scheduled_ = false;
                            Follow();
                          }));
 }
@@ -169,14 +169,14 @@ Result<QueueLeader*> PartitionQueues::Find(const std::string& name) const {
 }
 
 void PartitionQueues::Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done) {
-  const Result<QueueLeader*> leader = Find(request.seat.queue);
+  const Result<QueueLeader*> leader = Find(request.worker.queue);
   if (!leader.ok()) return done(leader.error());
   if (*leader == nullptr) return done(AcquiredRecords());
   (*leader)->Acquire(std::move(request), std::move(done));
 }
 
 void PartitionQueues::Watch(WatchQueue request, Callback<Result<bool>> done) {
-  const Result<QueueLeader*> leader = Find(request.seat.queue);
+  const Result<QueueLeader*> leader = Find(request.worker.queue);
   if (!leader.ok()) return done(leader.error());
   if (*leader != nullptr) return (*leader)->Watch(std::move(request), std::move(done));
   core_.executor().After(std::clamp<int64_t>(request.max_wait_us, 1, kOpeningPauseUs),
@@ -185,7 +185,7 @@ void PartitionQueues::Watch(WatchQueue request, Callback<Result<bool>> done) {
 
 void PartitionQueues::Acknowledge(const AcknowledgeRecords& request,
                                   Callback<Result<Acknowledged>> done) {
-  const Result<QueueLeader*> leader = Find(request.seat.queue);
+  const Result<QueueLeader*> leader = Find(request.worker.queue);
   if (!leader.ok()) return done(leader.error());
   if (*leader != nullptr) return (*leader)->Acknowledge(request, std::move(done));
   Acknowledged none;
@@ -193,7 +193,7 @@ void PartitionQueues::Acknowledge(const AcknowledgeRecords& request,
   done(std::move(none));
 }
 
-void PartitionQueues::Obey(const QueueOrder& order, Callback<Result<QueueOutcome>> done) {
+void PartitionQueues::Execute(const QueueOrder& order, Callback<Result<QueueOutcome>> done) {
   using Kind = QueueOrder::Kind;
   const Result<QueueLeader*> leader = Find(order.queue);
   if (!leader.ok()) return done(leader.error());

@@ -48,7 +48,7 @@ class PartitionQueues {
   void Acknowledge(const AcknowledgeRecords& request, Callback<Result<Acknowledged>> done);
   /// kUnavailable: the queue is not open here yet. kFailedPrecondition: a reset would drop dead
   /// letters that are not written yet.
-  void Obey(const QueueOrder& order, Callback<Result<QueueOutcome>> done);
+  void Execute(const QueueOrder& order, Callback<Result<QueueOutcome>> done);
   /// `queue`: empty for all.
   void AddBacklogs(const std::string& queue, std::vector<QueueBacklog>& out) const;
 
@@ -80,7 +80,7 @@ class PartitionQueues {
   // Where it leads; else empty.
   std::map<std::string, std::unique_ptr<QueueLeader>> leaders_;
   std::set<uint64_t> changing_;  // their start is looked up, or their command is under way
-  bool will_reconcile_ = false;
+  bool is_reconcile_scheduled_ = false;
   uint64_t terms_ = 0;  // that have ended
 };
 

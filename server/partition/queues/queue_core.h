@@ -23,7 +23,7 @@ class QueueCore {
         read(std::move(its_read)),
         on_change(std::move(its_on_change)),
         id(its_id),
-        turn(CallerKeyOf(queue.owner)),
+        caller_key(CallerKeyOf(queue.owner)),
         config(queue.config),
         table(applied(), partition.state().log_start_offset(), config) {}
 
@@ -43,7 +43,7 @@ class QueueCore {
   }
   /// Delays are counted from its date, which must not be too early. The others' clocks may only
   /// seem to be some seconds behind, because their messages are slow.
-  Moment Now() const {
+  ClockReading Now() const {
     constexpr int64_t kSlowMessageMs = 10'000;
     const int64_t own_ms = executor().WallNowMs();
     const int64_t agreed_ms = AgreedDateMs().value_or(0);
@@ -67,7 +67,7 @@ class QueueCore {
   const ReadLog read;
   const std::function<void()> on_change;
   const uint64_t id;
-  const CallerKey turn;  // at the workers
+  const CallerKey caller_key;  // at the workers
   QueueConfig config;
   DeliveryTable table;
 

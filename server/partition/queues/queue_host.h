@@ -38,9 +38,10 @@ class QueueHost {
   virtual ClusterMetadataPtr metadata() const = 0;
   /// Afterwards metadata() holds all that the cluster had decided before the call.
   virtual void AwaitCurrentMetadata(GroupId from, Callback<Status> done) = 0;
-  virtual void AllotProducerId(GroupId from, Callback<Result<int64_t>> done) = 0;
+  virtual void AllocateProducerId(GroupId from, Callback<Result<int64_t>> done) = 0;
   /// Appends a batch at the leader of `target`. The errors are those of Partition::Append.
-  virtual void SendLetters(GroupId from, GroupId target, Bytes batch, Callback<Status> done) = 0;
+  virtual void SendDeadLetters(GroupId from, GroupId target, Bytes batch,
+                               Callback<Status> done) = 0;
 };
 
 }  // namespace jangada::server::queues

@@ -7,49 +7,49 @@ namespace jangada::server::queues {
 namespace {
 
 /// A woken worker may be busy elsewhere. If none comes for so long, twice as many are woken.
-constexpr int64_t kWokenPatienceUs = 5'000;
+constexpr int64_t kWakeMoreAfterUs = 5'000;
 constexpr int64_t kLongestWatchUs = 60'000'000;
-constexpr int64_t kTidyAfterUs = 1'000'000;
+constexpr int64_t kCleanUpAfterUs = 1'000'000;
 /// The date may be corrected, and room may come from other queues.
-constexpr int64_t kLookAgainUs = 1'000'000;
+constexpr int64_t kPollAgainUs = 1'000'000;
 
 }  // namespace
 
 QueueLeader::QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t id,
                          const QueueInfo& queue)
-    : core_(partition, std::move(read), id, queue, [this] { LookSoon(); }) {
-  LookSoon();
+    : core_(partition, std::move(read), id, queue, [this] { SchedulePoll(); }) {
+  SchedulePoll();
 }
 
 QueueLeader::~QueueLeader() {
   core_.End();
-  looks_soon_ = true;  // never again
+  is_poll_scheduled_ = true;  // never again
   core_.executor().Cancel(timer_);
   watchers_.FailAll(QueueMoved());
 }
 
 void QueueLeader::UpdateConfig(const QueueConfig& config) {
   if (config == core_.config) return;
-  if (core_.config.heeds_deliver_at && !config.heeds_deliver_at) core_.table.ForgetDates();
+  if (core_.config.heeds_deliver_at && !config.heeds_deliver_at) core_.table.IgnoreDueDates();
   core_.config = config;
   acquirer_.DropBatches();
-  LookSoon();
+  SchedulePoll();
 }
 
 void QueueLeader::OnLogChanged() {
   core_.table.Trim(core_.partition.state().log_start_offset());
-  LookSoon();
+  SchedulePoll();
 }
 
 void QueueLeader::OnTrashed() {
   core_.table.UnlockAll();
-  LookSoon();
+  SchedulePoll();
 }
 
 // ---- calls ----
 
 void QueueLeader::Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done) {
-  backlog_.OnAsked();
+  backlog_.OnWorkerRequest();
   was_asked_ = true;
   wake_more_at_us_ = 0;
   next_wakes_ = 1;
@@ -58,9 +58,9 @@ void QueueLeader::Acquire(AcquireRecords request, Callback<Result<AcquiredRecord
 }
 
 void QueueLeader::Watch(WatchQueue request, Watchers::Done done) {
-  backlog_.OnAsked();
+  backlog_.OnWorkerRequest();
   CatchUpWithTime();
-  LookSoon();
+  SchedulePoll();
   if (acquirer_.HasWork()) return done(true);
   const int64_t wait_us = std::clamp<int64_t>(request.max_wait_us, 1, kLongestWatchUs);
   watchers_.Add(core_.executor().NowUs() + wait_us, std::move(request.abandoned), std::move(done));
@@ -68,21 +68,21 @@ void QueueLeader::Watch(WatchQueue request, Watchers::Done done) {
 
 void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
                               Callback<Result<Acknowledged>> done) {
-  const Moment now = core_.Now();
+  const ClockReading now = core_.Now();
   Acknowledged answer{.lock_ms = core_.config.lock_ms};
   // A member holds no more locks than this, and each acknowledgement may walk some runs.
   int64_t offsets_left = int64_t{1} << 16;
   for (const Acknowledgement& one : request.acknowledgements) {
     offsets_left -= std::min(one.offsets.size(), offsets_left + 1);
-    if (offsets_left < 0 || (one.verdict == Verdict::kRenew && !core_.config.allows_renewal)) {
+    if (offsets_left < 0 || (one.type == AcknowledgeType::kRenew && !core_.config.allows_renewal)) {
       answer.not_held.push_back(one.offsets);
     } else {
-      core_.table.Settle(request.seat.member, one, now, &answer.not_held);
+      core_.table.Acknowledge(request.worker.member, one, now, &answer.not_held);
     }
   }
   if (core_.table.has_changes()) backlog_.OnProgress();
-  if (request.releases_rest) core_.table.ReleaseAllOf(request.seat.member, now);
-  LookSoon();
+  if (request.releases_rest) core_.table.ReleaseAllOf(request.worker.member, now);
+  SchedulePoll();
   journal_.Await(
       [answer = std::move(answer), done = std::move(done)](const Status& logged) mutable {
         logged.ok() ? done(std::move(answer)) : done(logged.error());
@@ -92,54 +92,57 @@ void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
 QueueBacklog QueueLeader::Backlog() {
   CatchUpWithTime();
   QueueBacklog backlog = backlog_.Backlog();
-  const auto hinder = [&backlog](QueueHindrance hindrance, std::string detail) {
+  const auto report_stall = [&backlog](QueueStallReason stall_reason, std::string detail) {
     if (detail.empty()) return;
-    backlog.hindrance = hindrance;
-    backlog.hindrance_detail = std::move(detail);
+    backlog.stall_reason = stall_reason;
+    backlog.stall_detail = std::move(detail);
   };
   if (acquirer_.IsFull() && core_.table.next() < core_.end_offset()) {
-    hinder(QueueHindrance::kFull, "too many records are delayed or wait for another attempt");
+    report_stall(QueueStallReason::kFull,
+                 "too many records are delayed or wait for another attempt");
   }
-  hinder(QueueHindrance::kDeadLetters, courier_.hindrance());
-  hinder(QueueHindrance::kDamaged, acquirer_.damage());
-  hinder(QueueHindrance::kBucket, acquirer_.detour().hindrance());
+  report_stall(QueueStallReason::kDeadLetters, dead_letter_writer_.stall_reason());
+  report_stall(QueueStallReason::kDamaged, acquirer_.damage());
+  report_stall(QueueStallReason::kBucket, acquirer_.fallback().stall_reason());
   return backlog;
 }
 
 // ---- the end of a turn ----
 
-void QueueLeader::LookSoon() {
-  if (std::exchange(looks_soon_, true)) return;
+void QueueLeader::SchedulePoll() {
+  if (std::exchange(is_poll_scheduled_, true)) return;
   core_.executor().Defer(core_.IfAlive([this] {
-    looks_soon_ = false;
-    if (tidy_at_us_ == 0) tidy_at_us_ = core_.executor().NowUs() + kTidyAfterUs;
-    Look();
+    is_poll_scheduled_ = false;
+    if (clean_up_at_us_ == 0) clean_up_at_us_ = core_.executor().NowUs() + kCleanUpAfterUs;
+    Poll();
   }));
 }
 
-void QueueLeader::Look() {
+void QueueLeader::Poll() {
   const int64_t now_us = core_.executor().NowUs();
   CatchUpWithTime();
-  courier_.Look();
+  dead_letter_writer_.Poll();
   journal_.Write();
-  backlog_.Look();
+  backlog_.Update();
   WakeWatchers(now_us);
   watchers_.Expire(now_us);
-  if (tidy_at_us_ != 0 && now_us >= tidy_at_us_) Tidy(now_us);
+  if (clean_up_at_us_ != 0 && now_us >= clean_up_at_us_) CleanUp(now_us);
   ArmTimer(now_us);
 }
 
 void QueueLeader::CatchUpWithTime() {
   DeliveryTable& table = core_.table;
-  const int64_t ready = table.records(Phase::kReady);
-  const int64_t locked = table.records(Phase::kLocked);
-  if (const auto* lock = table.First(Phase::kLocked);
+  const int64_t available = table.records(RecordState::kAvailable);
+  const int64_t locked = table.records(RecordState::kAcquired);
+  if (const auto* lock = table.First(RecordState::kAcquired);
       lock != nullptr && lock->value.until <= core_.executor().NowUs()) {
     table.ExpireLocks(core_.Now());
   }
-  const auto date_ms = table.runs(Phase::kDelayed) > 0 ? core_.AgreedDateMs() : std::nullopt;
-  if (date_ms) table.Promote(*date_ms, core_.Now());
-  if (ready != table.records(Phase::kReady) || locked != table.records(Phase::kLocked)) LookSoon();
+  const auto date_ms = table.runs(RecordState::kDelayed) > 0 ? core_.AgreedDateMs() : std::nullopt;
+  if (date_ms) table.MakeDueAvailable(*date_ms, core_.Now());
+  if (available != table.records(RecordState::kAvailable) ||
+      locked != table.records(RecordState::kAcquired))
+    SchedulePoll();
 }
 
 /// The worker that comes wakes the next one, if it leaves records behind.
@@ -150,37 +153,38 @@ void QueueLeader::WakeWatchers(int64_t now_us) {
     return;
   }
   if (now_us < wake_more_at_us_) return;
-  wake_more_at_us_ = now_us + kWokenPatienceUs;
+  wake_more_at_us_ = now_us + kWakeMoreAfterUs;
   watchers_.Wake(std::exchange(next_wakes_, std::min(2 * next_wakes_, Watchers::kMost)));
 }
 
-void QueueLeader::Tidy(int64_t now_us) {
-  backlog_.DateOldest();
-  acquirer_.DropOldExcerpts(now_us);
+void QueueLeader::CleanUp(int64_t now_us) {
+  backlog_.ReadOldestTimestamp();
+  acquirer_.ExpireDueRecords(now_us);
   if (!std::exchange(was_asked_, false) && acquirer_.is_idle()) acquirer_.DropBatches();
-  tidy_at_us_ = acquirer_.keeps_batches() ? now_us + kTidyAfterUs : 0;
+  clean_up_at_us_ = acquirer_.keeps_batches() ? now_us + kCleanUpAfterUs : 0;
 }
 
 void QueueLeader::ArmTimer(int64_t now_us) {
   int64_t at_us = watchers_.next_deadline_us().value_or(INT64_MAX);
-  for (const int64_t one : {wake_more_at_us_, tidy_at_us_}) {
+  for (const int64_t one : {wake_more_at_us_, clean_up_at_us_}) {
     if (one != 0) at_us = std::min(at_us, one);
   }
-  if (const auto* lock = core_.table.First(Phase::kLocked)) {
+  if (const auto* lock = core_.table.First(RecordState::kAcquired)) {
     at_us = std::min(at_us, lock->value.until);
   }
-  if (const auto* delayed = core_.table.First(Phase::kDelayed); delayed && !watchers_.empty()) {
+  if (const auto* delayed = core_.table.First(RecordState::kDelayed);
+      delayed && !watchers_.empty()) {
     const std::optional<int64_t> date_ms = core_.AgreedDateMs();
     const int64_t left_ms = date_ms ? delayed->value.until - *date_ms : INT64_MAX;
-    at_us = std::min(at_us, now_us + std::clamp<int64_t>(left_ms, 0, kLookAgainUs / 1000) * 1000);
+    at_us = std::min(at_us, now_us + std::clamp<int64_t>(left_ms, 0, kPollAgainUs / 1000) * 1000);
   }
-  if (!watchers_.empty() && acquirer_.IsFull()) at_us = std::min(at_us, now_us + kLookAgainUs);
+  if (!watchers_.empty() && acquirer_.IsFull()) at_us = std::min(at_us, now_us + kPollAgainUs);
   if (at_us == INT64_MAX || (timer_ != 0 && timer_at_us_ <= at_us)) return;
   core_.executor().Cancel(timer_);
   timer_at_us_ = at_us;
   timer_ = core_.executor().After(std::max<int64_t>(at_us - now_us, 1), [this] {
     timer_ = 0;
-    Look();
+    Poll();
   });
 }
 

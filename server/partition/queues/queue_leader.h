@@ -1,15 +1,15 @@
 // QueueLeader: serves one queue in one partition, while this replica leads. Its parts share a
 // QueueCore: the Acquirer hands records out, the SettleJournal logs what became of them, the
-// Courier writes dead letters, and the Redriver reopens dead records. It has one timer, and none
-// while the queue is idle. On the partition's shard; a `done` must not destroy it.
+// DeadLetterWriter writes dead letters, and the Redriver reopens dead records. It has one timer,
+// and none while the queue is idle. On the partition's shard; a `done` must not destroy it.
 #pragma once
 
 #include <cstdint>
 #include <utility>
 
 #include "server/partition/queues/acquirer.h"
-#include "server/partition/queues/backlog_watch.h"
-#include "server/partition/queues/courier.h"
+#include "server/partition/queues/backlog_tracker.h"
+#include "server/partition/queues/dead_letter_writer.h"
 #include "server/partition/queues/redriver.h"
 #include "server/partition/queues/watchers.h"
 
@@ -36,27 +36,27 @@ class QueueLeader {
   QueueBacklog Backlog();
 
  private:
-  void LookSoon();
-  void Look();
+  void SchedulePoll();
+  void Poll();
   void CatchUpWithTime();
   void WakeWatchers(int64_t now_us);
-  void Tidy(int64_t now_us);
+  void CleanUp(int64_t now_us);
   void ArmTimer(int64_t now_us);
 
   QueueCore core_;
   SettleJournal journal_{core_};
   Acquirer acquirer_{core_, journal_};
-  Courier courier_{core_, journal_};
+  DeadLetterWriter dead_letter_writer_{core_, journal_};
   Redriver redriver_{core_, journal_, acquirer_};
-  BacklogWatch backlog_{core_};
+  BacklogTracker backlog_{core_};
   Watchers watchers_;
 
-  bool looks_soon_ = false;
+  bool is_poll_scheduled_ = false;
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = 0;
   size_t next_wakes_ = 1;
   int64_t wake_more_at_us_ = 0;  // 0: no woken worker is awaited
-  int64_t tidy_at_us_ = 0;       // 0: nothing has happened since the last time
+  int64_t clean_up_at_us_ = 0;   // 0: nothing has happened since the last time
   bool was_asked_ = false;       // since the last tidying
 };
 

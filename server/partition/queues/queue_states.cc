@@ -12,7 +12,7 @@ constexpr size_t kMaxGoneRanges = 100;
 constexpr size_t kMaxMarks = 128;
 constexpr int64_t kBytesBetweenMarks = 16 << 10;
 
-void NoteGone(QueueState& queue, OffsetRange offsets) {
+void RecordGone(QueueState& queue, OffsetRange offsets) {
   if (offsets.empty()) return;
   queue.gone += offsets.size();
   std::vector<OffsetRange>& named = queue.gone_offsets;
@@ -28,7 +28,7 @@ void NoteGone(QueueState& queue, OffsetRange offsets) {
 void CountAsFound(QueueState& queue, OffsetRange trimmed) {
   if (trimmed.empty()) return;
   int64_t found = trimmed.size();
-  for (const auto& condemned : queue.unfinished.Within(trimmed)) found -= condemned.offsets.size();
+  for (const auto& archiving : queue.unfinished.Within(trimmed)) found -= archiving.offsets.size();
   queue.lost_total -= std::min(found, queue.lost_total);
 }
 
@@ -36,21 +36,23 @@ void ApplyChange(QueueState& queue, const Change& change, int64_t log_start_offs
   const OffsetRange offsets = change.offsets.Within({0, queue.next});
   const OffsetRange in_log = offsets.Within({log_start_offset, queue.next});
   if (offsets.empty()) return;
-  const bool is_settled = change.kind == Change::Kind::kPut ? change.unfinished.doom != Doom::kNone
-                                                            : change.kind != Change::Kind::kSkip;
+  const bool is_settled = change.kind == Change::Kind::kPut
+                              ? change.unfinished.dead_letter_reason != DeadLetterReason::kNone
+                              : change.kind != Change::Kind::kSkip;
   if (is_settled) CountAsFound(queue, offsets.Within({0, log_start_offset}));
   queue.unfinished.Erase(offsets);
   switch (change.kind) {
     case Change::Kind::kAccept: queue.accepted_total += offsets.size(); return;
     case Change::Kind::kSkip: return;
-    case Change::Kind::kBury:
+    case Change::Kind::kArchive:
       queue.dead_total += offsets.size();
       queue.dead.Put(in_log, {});
-      return NoteGone(queue, offsets.Within({0, log_start_offset}));
+      return RecordGone(queue, offsets.Within({0, log_start_offset}));
     case Change::Kind::kPut:
       queue.dead.Erase(offsets);
-      return queue.unfinished.Put(change.unfinished.doom == Doom::kNone ? in_log : offsets,
-                                  change.unfinished);
+      return queue.unfinished.Put(
+          change.unfinished.dead_letter_reason == DeadLetterReason::kNone ? in_log : offsets,
+          change.unfinished);
   }
 }
 
@@ -95,7 +97,7 @@ void VisitQueue(auto& queue, auto& v) {
   v(queue.name), v(queue.next);
   VisitRuns(queue.unfinished, queue.next, v);
   VisitRuns(queue.dead, queue.next, v);
-  v(queue.dispatch), v(queue.gone), v(queue.gone_offsets);
+  v(queue.dead_letter_batch), v(queue.gone), v(queue.gone_offsets);
   v(queue.accepted_total), v(queue.dead_total), v(queue.lost_total);
 }
 
@@ -138,7 +140,7 @@ void QueueStates::Apply(const OpenQueue& command) {
   queue.next = command.start;
   queue.unfinished = {};
   queue.dead.Erase({command.start, INT64_MAX});
-  queue.dispatch.reset();
+  queue.dead_letter_batch.reset();
 }
 
 void QueueStates::Apply(const SettleQueue& command, OffsetRange log) {
@@ -149,8 +151,8 @@ void QueueStates::Apply(const SettleQueue& command, OffsetRange log) {
     queue.unfinished.Put({std::exchange(queue.next, next), next}, {});
   }
   for (const Change& change : command.changes) ApplyChange(queue, change, log.first);
-  if (command.ends_dispatch) queue.dispatch.reset();
-  if (command.dispatch) queue.dispatch = command.dispatch;
+  if (command.ends_dead_letter_batch) queue.dead_letter_batch.reset();
+  if (command.dead_letter_batch) queue.dead_letter_batch = command.dead_letter_batch;
   if (command.forgets_gone) {
     queue.gone = 0;
     queue.gone_offsets.clear();
@@ -161,7 +163,7 @@ void QueueStates::Apply(const SettleQueue& command, OffsetRange log) {
                           })->second;
     const OffsetRange oldest = largest.dead.runs().begin()->second.offsets;
     largest.dead.Erase(oldest);
-    NoteGone(largest, oldest);
+    RecordGone(largest, oldest);
   }
 }
 
@@ -170,11 +172,12 @@ void QueueStates::Trim(int64_t log_start_offset, int64_t records_end) {
   const OffsetRange deleted{0, log_start_offset};
   for (auto& [id, queue] : by_id_) {
     for (const auto& run : queue.unfinished.Within(deleted)) {
-      if (run.value.doom != Doom::kNone) continue;  // its letter is still owed
+      if (run.value.dead_letter_reason != DeadLetterReason::kNone)
+        continue;  // its letter is still owed
       queue.lost_total += run.offsets.size();
       queue.unfinished.Erase(run.offsets);
     }
-    for (const auto& run : queue.dead.Within(deleted)) NoteGone(queue, run.offsets);
+    for (const auto& run : queue.dead.Within(deleted)) RecordGone(queue, run.offsets);
     queue.dead.Erase(deleted);
     queue.lost_total += std::max<int64_t>(0, records_end - queue.next);
     queue.next = std::max(queue.next, log_start_offset);
@@ -203,7 +206,8 @@ QueueStates QueueStates::Restored(const std::function<uint64_t(uint64_t)>& id_of
     queue.unfinished.Erase(lost);
     queue.dead.Erase(lost);
     queue.next = std::min(queue.next, log.end);
-    queue.dispatch.reset();  // it names a group of the former cluster; the letters are sent again
+    queue.dead_letter_batch
+        .reset();  // it names a group of the former cluster; the letters are sent again
     restored.by_id_.emplace(id_of(id), std::move(queue));
   }
   restored.Trim(log.first, log.first);

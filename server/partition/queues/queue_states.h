@@ -25,7 +25,7 @@ struct QueueState {
   // start offset.
   RangeMap<Unfinished> unfinished = {};
   RangeMap<std::monostate> dead = {};
-  std::optional<Dispatch> dispatch = {};
+  std::optional<DeadLetterBatch> dead_letter_batch = {};
   /// Dead records that were deleted or forgotten since the last redrive, and the last of those.
   int64_t gone = 0;
   std::vector<OffsetRange> gone_offsets = {};

@@ -53,21 +53,22 @@ void Redriver::Walk() {
 }
 
 bool Redriver::Check(OffsetRange offsets) {
-  const auto go_on = [this](bool has_succeeded) {
+  const auto on_ended = [this](bool has_succeeded) {
     core_.executor().Post(
         core_.IfAlive([this, has_succeeded] { has_succeeded ? Walk() : Finish(); }));
   };
-  const std::optional<BatchWindow::Stretch> stretch = window_.Find(offsets.first);
-  if (!stretch) {
-    core_.read({.offset = offsets.first, .max_bytes = kRedriveReadBytes},
-               core_.IfAlive([this, go_on, first = offsets.first](const Result<FetchResult>& read) {
-                 if (read.ok()) window_.Fill(*read, first);
-                 go_on(read.ok() && window_.Find(first));
-               }));
+  const std::optional<BatchWindow::Extent> extent = window_.Find(offsets.first);
+  if (!extent) {
+    core_.read(
+        {.offset = offsets.first, .max_bytes = kRedriveReadBytes},
+        core_.IfAlive([this, on_ended, first = offsets.first](const Result<FetchResult>& read) {
+          if (read.ok()) window_.Fill(*read, first);
+          on_ended(read.ok() && window_.Find(first));
+        }));
     return false;
   }
-  offsets = offsets.Within(stretch->offsets);
-  const std::shared_ptr<KeptBatch>& batch = stretch->batch;
+  offsets = offsets.Within(extent->offsets);
+  const std::shared_ptr<KeptBatch>& batch = extent->batch;
   if (batch == nullptr || !batch->has_holes()) {
     Reopen(offsets, /*are_gone=*/batch == nullptr);
   } else if (const std::optional<UnpackedBatch>& unpacked = batch->unpacked) {
@@ -75,11 +76,11 @@ bool Redriver::Check(OffsetRange offsets) {
     Reopen(filled.empty() ? unpacked->Hole(offsets) : filled, /*are_gone=*/filled.empty());
   } else {
     RunAside(
-        core_.partition.options().workers, core_.turn, core_.executor(),
+        core_.partition.options().workers, core_.caller_key, core_.executor(),
         [stored = batch->stored] { return UnpackedBatch::Of(stored); },
-        core_.IfAlive([go_on, batch](Result<UnpackedBatch> result) {
+        core_.IfAlive([on_ended, batch](Result<UnpackedBatch> result) {
           if (result.ok()) batch->unpacked = *std::move(result);
-          go_on(batch->unpacked.has_value());
+          on_ended(batch->unpacked.has_value());
         }));
     return false;
   }

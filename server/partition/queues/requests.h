@@ -16,14 +16,14 @@ namespace jangada::server {
 inline constexpr size_t kMaxQueueMemberBytes = 256;
 
 /// A member of a queue, at one partition.
-struct QueueSeat {
+struct QueueWorkerRef {
   std::string queue;
   std::string member;
   TopicPartition where;
 };
 
 struct AcquireRecords {
-  QueueSeat seat;
+  QueueWorkerRef worker;
   int64_t max_records = 1;
   /// False: a batch is not cut for the sake of `max_records`, if that at most doubles them.
   bool is_exact = true;
@@ -33,8 +33,8 @@ struct AcquireRecords {
 };
 
 struct AcquiredRange {
-  OffsetRange offsets;     // each has a record
-  int32_t deliveries = 0;  // with this one
+  OffsetRange offsets;         // each has a record
+  int32_t delivery_count = 0;  // with this one
 };
 
 struct AcquiredRecords {
@@ -48,13 +48,13 @@ struct AcquiredRecords {
 
 /// Waits until the partition may have records for a worker. Few waiters are woken for a record.
 struct WatchQueue {
-  QueueSeat seat;
+  QueueWorkerRef worker;
   int64_t max_wait_us = 0;
   std::shared_ptr<const CancellationToken> abandoned = {};
 };
 
 /// Up to kRenew, these are the numbers of Kafka's protocol.
-enum class Verdict : uint8_t {
+enum class AcknowledgeType : uint8_t {
   kGap = 0,  // there is no record at these offsets
   kAccept = 1,
   kRelease = 2,
@@ -65,12 +65,12 @@ enum class Verdict : uint8_t {
 
 struct Acknowledgement {
   OffsetRange offsets;
-  Verdict verdict = Verdict::kAccept;
+  AcknowledgeType type = AcknowledgeType::kAccept;
   std::optional<int64_t> delay_ms = {};  // with kRelease, in the place of the queue's back-off
 };
 
 struct AcknowledgeRecords {
-  QueueSeat seat;
+  QueueWorkerRef worker;
   std::vector<Acknowledgement> acknowledgements = {};
   bool releases_rest = false;  // the member goes: all else that it holds is released
 };

@@ -18,26 +18,26 @@ SettleJournal::~SettleJournal() {
 }
 
 void SettleJournal::Await(Callback<Status> done) {
-  if (!has_news()) return done({});
+  if (!has_unwritten_changes()) return done({});
   waiting_.push_back(std::move(done));
   core_.on_change();
 }
 
 void SettleJournal::Write() {
-  if (!has_news() || is_refused() || under_way_ >= kMostCommandsUnderWay) return;
+  if (!has_unwritten_changes() || is_refused() || under_way_ >= kMostCommandsUnderWay) return;
   next_.id = core_.id;
   next_.next = core_.table.next();
   for (const Change& change : core_.table.TakeChanges()) next_.changes.push_back(change);
   is_amended_ = true;
   const auto waiting = std::make_shared<std::vector<Callback<Status>>>();
-  auto go_on = core_.IfAlive([this] {
+  auto on_ended = core_.IfAlive([this] {
     --under_way_;
-    if (has_news()) core_.on_change();
+    if (has_unwritten_changes()) core_.on_change();
   });
   const Status proposed = core_.partition.replica().TryAppend(
       raft::EntryType::kCommand, EncodeCommand(next_), 0,
-      [waiting, go_on](const Result<Proposed>& committed) mutable {
-        go_on();
+      [waiting, on_ended](const Result<Proposed>& committed) mutable {
+        on_ended();
         const Status outcome = committed.ok() ? Status() : Status(committed.error());
         for (Callback<Status>& done : *waiting) done(outcome);
       });

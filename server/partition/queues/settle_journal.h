@@ -30,7 +30,7 @@ class SettleJournal {
   bool is_refused() const { return retry_timer_ != 0; }
 
  private:
-  bool has_news() const { return is_amended_ || core_.table.has_changes(); }
+  bool has_unwritten_changes() const { return is_amended_ || core_.table.has_changes(); }
   void OnRefused();
 
   QueueCore& core_;

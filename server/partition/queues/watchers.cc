@@ -7,7 +7,7 @@ namespace jangada::server::queues {
 
 void Watchers::Add(int64_t deadline_us, std::shared_ptr<const CancellationToken> abandoned,
                    Done done) {
-  if (++arrivals_ >= weed_at_) Weed();
+  if (++arrivals_ >= next_sweep_at_) RemoveAbandoned();
   if (by_arrival_.size() >= kMost) {
     return done(
         Error{ErrorCode::kThrottled,
@@ -24,14 +24,14 @@ Watchers::Watcher Watchers::Take(uint64_t number) {
   return watcher;
 }
 
-void Watchers::Weed() {
-  std::vector<Watcher> weeds;
+void Watchers::RemoveAbandoned() {
+  std::vector<Watcher> abandoned;
   for (auto it = by_arrival_.begin(); it != by_arrival_.end();) {
     const auto one = it++;
-    if (one->second.IsAbandoned()) weeds.push_back(Take(one->first));
+    if (one->second.IsAbandoned()) abandoned.push_back(Take(one->first));
   }
-  weed_at_ = arrivals_ + std::max(kWeedAt, 2 * by_arrival_.size());
-  for (Watcher& weed : weeds) weed.done(false);
+  next_sweep_at_ = arrivals_ + std::max(kArrivalsBetweenSweeps, 2 * by_arrival_.size());
+  for (Watcher& watcher : abandoned) watcher.done(false);
 }
 
 void Watchers::Wake(size_t count) {

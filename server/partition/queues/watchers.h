@@ -37,15 +37,15 @@ class Watchers {
     Done done;
     bool IsAbandoned() const { return abandoned != nullptr && abandoned->cancelled(); }
   };
-  static constexpr size_t kWeedAt = 64;
+  static constexpr size_t kArrivalsBetweenSweeps = 64;
 
   Watcher Take(uint64_t number);
-  void Weed();
+  void RemoveAbandoned();
 
   std::map<uint64_t, Watcher> by_arrival_;
   std::set<std::pair<int64_t, uint64_t>> by_deadline_;
   uint64_t arrivals_ = 0;
-  uint64_t weed_at_ = kWeedAt;  // an arrival's number
+  uint64_t next_sweep_at_ = kArrivalsBetweenSweeps;  // an arrival's number
 };
 
 }  // namespace jangada::server::queues

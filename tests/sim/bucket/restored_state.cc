@@ -168,7 +168,9 @@ Status RestoredPartition::JudgeQueue() {
       former.all().contains(id) ? former.all().at(id) : queues::QueueState();
   for (int64_t offset = start_; offset < end_; ++offset) {
     const auto before = then.unfinished.Within({offset, offset + 1});
-    if (!before.empty() && before.front().value.doom != queues::Doom::kNone) continue;
+    if (!before.empty() &&
+        before.front().value.dead_letter_reason != queues::DeadLetterReason::kNone)
+      continue;
     const bool was_finished = offset < then.next && before.empty();
     const bool is_finished =
         offset < now.next && now.unfinished.Within({offset, offset + 1}).empty();

@@ -24,10 +24,10 @@ class QueueSurroundings::Host final : public server::queues::QueueHost {
       done({});
     });
   }
-  void AllotProducerId(GroupId, Callback<Result<int64_t>> done) override {
+  void AllocateProducerId(GroupId, Callback<Result<int64_t>> done) override {
     Later([this, done = std::move(done)]() mutable { done(++all_.producers); });
   }
-  void SendLetters(GroupId, GroupId, Bytes batch, Callback<Status> done) override {
+  void SendDeadLetters(GroupId, GroupId, Bytes batch, Callback<Status> done) override {
     const Status outcome = Receive(batch);
     Later([outcome, done = std::move(done)]() mutable { done(outcome); });
   }
@@ -105,7 +105,7 @@ int QueueCluster::AwaitOpen() {
   CHECK(RunUntil([this] {
     bool is_open = false;
     if (Leader() == 0) return false;
-    partition(Leader()).queues().Obey(
+    partition(Leader()).queues().Execute(
         {.queue = "q"}, [&is_open](const Result<QueueOutcome>& open) { is_open = open.ok(); });
     return is_open;
   }));
@@ -157,10 +157,10 @@ Offsets QueueCluster::Take(const std::string& member, int64_t most) {
 }
 
 Result<server::Acknowledged> QueueCluster::Settle(const std::string& member, const Offsets& offsets,
-                                                  server::Verdict verdict) {
+                                                  server::AcknowledgeType type) {
   server::AcknowledgeRecords request{{"q", member, {}}};
   for (const int64_t offset : offsets)
-    request.acknowledgements.push_back({{offset, offset + 1}, verdict});
+    request.acknowledgements.push_back({{offset, offset + 1}, type});
   return Await<server::Acknowledged>(
       [&](auto& queues, auto done) { queues.Acknowledge(request, done); });
 }
@@ -168,7 +168,7 @@ Result<server::Acknowledged> QueueCluster::Settle(const std::string& member, con
 Offsets QueueCluster::Drain() {
   Offsets all;
   for (Offsets some = Take("drain", 500); !some.empty(); some = Take("drain", 500)) {
-    EXPECT_TRUE(Settle("drain", some, server::Verdict::kAccept).value().not_held.empty());
+    EXPECT_TRUE(Settle("drain", some, server::AcknowledgeType::kAccept).value().not_held.empty());
     all.insert(all.end(), some.begin(), some.end());
   }
   std::ranges::sort(all);
@@ -178,7 +178,7 @@ Offsets QueueCluster::Drain() {
 Result<QueueOutcome> QueueCluster::Order(server::QueueOrder::Kind kind,
                                          std::optional<int64_t> offset) {
   return Await<QueueOutcome>(
-      [&](auto& queues, auto done) { queues.Obey({kind, "q", {}, offset}, done); });
+      [&](auto& queues, auto done) { queues.Execute({kind, "q", {}, offset}, done); });
 }
 
 server::QueueBacklog QueueCluster::Backlog() {

@@ -63,7 +63,7 @@ class QueueCluster : public QueueSurroundings, public TestCluster {
   /// The offsets that the member gets. It checks that the batches have their records.
   Offsets Take(const std::string& member, int64_t most);
   Result<server::Acknowledged> Settle(const std::string& member, const Offsets& offsets,
-                                      server::Verdict verdict);
+                                      server::AcknowledgeType type);
   /// Takes and accepts all that there is.
   Offsets Drain();
   Result<server::QueueOutcome> Order(server::QueueOrder::Kind kind,

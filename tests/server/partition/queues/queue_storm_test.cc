@@ -113,15 +113,15 @@ class QueueStorm {
   }
 
   void Finish(const Job& job) {
-    using enum server::Verdict;
-    constexpr std::array kVerdicts = {kAccept,  kAccept, kAccept, kRelease,
-                                      kRelease, kReject, kReturn, kRenew};
-    const server::Verdict verdict = kVerdicts.at(random_.Below(kVerdicts.size()));
-    if (verdict == kAccept) tried_to_accept_.insert(job.offset);
+    using enum server::AcknowledgeType;
+    constexpr std::array kTypes = {kAccept,  kAccept, kAccept, kRelease,
+                                   kRelease, kReject, kReturn, kRenew};
+    const server::AcknowledgeType type = kTypes.at(random_.Below(kTypes.size()));
+    if (type == kAccept) tried_to_accept_.insert(job.offset);
     queue_.partition(job.node).queues().Acknowledge(
-        {{"q", job.member, {}}, {{{job.offset, job.offset + 1}, verdict}}},
-        [this, job, verdict, term = TermOf(job.node)](const Result<server::Acknowledged>& answer) {
-          if (verdict == kAccept && answer.ok() && answer->not_held.empty())
+        {{"q", job.member, {}}, {{{job.offset, job.offset + 1}, type}}},
+        [this, job, type, term = TermOf(job.node)](const Result<server::Acknowledged>& answer) {
+          if (type == kAccept && answer.ok() && answer->not_held.empty())
             Accepted(job.offset, term);
         });
   }

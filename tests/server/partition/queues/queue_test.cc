@@ -7,7 +7,7 @@
 namespace jangada::testing {
 namespace {
 
-using enum server::Verdict;
+using enum server::AcknowledgeType;
 using Kind = server::QueueOrder::Kind;
 constexpr int64_t kSec = TestCluster::kSecond;
 
@@ -37,7 +37,7 @@ TEST(Queue, AnAcceptedRecordNeverReturnsAndAllOthersDoWithoutACount) {
   EXPECT_FALSE(queue.Settle("a", {0}, kAccept).value().not_held.empty());
   const server::AcquiredRecords again = queue.Acquire("b", 10).value();
   EXPECT_EQ(OffsetsOf(again), (Offsets{0, 2, 3, 5}));
-  EXPECT_EQ(again.ranges.at(0).deliveries, 1);
+  EXPECT_EQ(again.ranges.at(0).delivery_count, 1);
 }
 
 TEST(Queue, AnAcceptanceIsAnsweredOnlyOnceAMajorityHasIt) {
@@ -68,7 +68,7 @@ TEST(Queue, ALockRunsOutUnlessItIsRenewedAndThenCountsAsADelivery) {
   queue.RestartAll();
   const server::AcquiredRecords again = queue.Acquire("b", 10).value();
   EXPECT_EQ(OffsetsOf(again), Offsets{0});
-  EXPECT_EQ(again.ranges.at(0).deliveries, 2);
+  EXPECT_EQ(again.ranges.at(0).delivery_count, 2);
 }
 
 TEST(Queue, OneWaitingWorkerIsWokenForARecordAndAnotherIfItDoesNotCome) {
@@ -190,7 +190,7 @@ TEST(Queue, ADelayThatBeginsWhileNoDateIsAgreedIsCountedFromWhenOneIs) {
     const int leader = queue.AwaitOpen();
     queue.Add(1);
     queue.executor(leader).SetWallShift(wrong_ms);
-    ASSERT_TRUE(queue.Settle("a", queue.Take("a", 1), server::Verdict::kRelease).ok());
+    ASSERT_TRUE(queue.Settle("a", queue.Take("a", 1), server::AcknowledgeType::kRelease).ok());
     queue.date(leader).Tell(queue.executor(leader), -wrong_ms);
     EXPECT_TRUE(queue.Drain().empty());
     queue.RunFor(6 * kSec);
@@ -221,7 +221,7 @@ TEST(Queue, ALetterWaitsForItsTargetAndANewLeaderDoesNotDoubleIt) {
   ASSERT_TRUE(queue.Settle("a", queue.Take("a", 3), kReject).ok());
   queue.RunFor(10 * kSec);
   EXPECT_EQ(queue.Backlog().dying, 3);
-  EXPECT_EQ(queue.Backlog().hindrance, server::QueueHindrance::kDeadLetters);
+  EXPECT_EQ(queue.Backlog().stall_reason, server::QueueStallReason::kDeadLetters);
   EXPECT_EQ(queue.Order(Kind::kReset, 0).error().code, ErrorCode::kFailedPrecondition);
   queue.target_is_down = false;
   queue.loses_answers = true;
@@ -309,7 +309,7 @@ TEST(Queue, ALetterIsCompressedIfItMustAndNeverGoesToATopicThatTheQueueReads) {
   ASSERT_EQ(OffsetsOf(queue.Acquire("a", 1).value()), Offsets{0});
   ASSERT_TRUE(queue.Settle("a", {0}, kReject).ok());
   queue.RunFor(10 * kSec);
-  EXPECT_EQ(queue.Backlog().hindrance, server::QueueHindrance::kDeadLetters);
+  EXPECT_EQ(queue.Backlog().stall_reason, server::QueueStallReason::kDeadLetters);
   queue.Define({{server::kDeadLetterTopicKey, "dead"}, {copies, "true"}});
   queue.RunFor(10 * kSec);
   ASSERT_EQ(queue.letters.size(), 1U);
@@ -370,7 +370,7 @@ TEST(Queue, AtItsLimitOfRunsItTakesNoNewRecordsAndForgetsNone) {
   for (int i = 0; i < kRuns / 10'000; ++i) queue.Add(10'000, dates);
   queue.Add(1);
   EXPECT_TRUE(queue.Drain().empty());
-  EXPECT_EQ(queue.Backlog().hindrance, server::QueueHindrance::kFull);
+  EXPECT_EQ(queue.Backlog().stall_reason, server::QueueStallReason::kFull);
   queue.RunFor(kSec);
   const Bytes state = queue.partition(queue.Leader()).replica().machine().EncodeState();
   EXPECT_LT(state.size(), 2U << 20);

@@ -1,4 +1,4 @@
-#include "server/partition/queues/bucket_detour.h"
+#include "server/partition/queues/local_read_fallback.h"
 
 #include <utility>
 
@@ -9,15 +9,15 @@ constexpr int64_t kPauseUs = 2'000'000;
 
 }  // namespace
 
-void BucketDetour::Begin(int64_t offset) {
+void LocalReadFallback::Begin(int64_t offset) {
   if (!std::exchange(is_active_, true)) Ask(offset);
 }
 
 /// The node's cache keeps what comes, so the queue's own read will not wait.
-void BucketDetour::Ask(int64_t offset) {
+void LocalReadFallback::Ask(int64_t offset) {
   const auto on_read = [this, offset](const Result<FetchResult>& read) {
     is_active_ = !read.ok() && core_.partition.state().IsRemote(offset);
-    hindrance_ = is_active_ ? read.error().message : "";
+    stall_reason_ = is_active_ ? read.error().message : "";
     if (!is_active_) return core_.on_change();
     core_.executor().After(kPauseUs, core_.IfAlive([this, offset] { Ask(offset); }));
   };

@@ -1,4 +1,4 @@
-#include "server/partition/queues/backlog_watch.h"
+#include "server/partition/queues/backlog_tracker.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,21 +8,22 @@
 namespace jangada::server::queues {
 
 /// Markers behind the last record are not counted.
-int64_t BacklogWatch::Waiting() const {
+int64_t BacklogTracker::Waiting() const {
   const PartitionState& state = core_.partition.state();
   const bool ends_with_markers =
       core_.config.read_committed && state.records_end_offset() < core_.end_offset();
   const int64_t end = ends_with_markers ? state.records_end_offset() : core_.end_offset();
-  return core_.table.records(Phase::kReady) + std::max<int64_t>(0, end - core_.table.next());
+  return core_.table.records(RecordState::kAvailable) +
+         std::max<int64_t>(0, end - core_.table.next());
 }
 
-void BacklogWatch::Look() {
+void BacklogTracker::Update() {
   if (!std::exchange(has_waiting_, Waiting() > 0)) OnProgress();
   const int64_t lost = core_.applied().lost_total;
   if (std::exchange(lost_, lost) < lost) lost_us_ = core_.executor().NowUs();
 }
 
-void BacklogWatch::DateOldest() {
+void BacklogTracker::ReadOldestTimestamp() {
   const int64_t offset = core_.table.OldestDue();
   if (offset >= core_.end_offset()) {
     oldest_offset_ = oldest_ms_ = -1;
@@ -41,20 +42,20 @@ void BacklogWatch::DateOldest() {
   core_.read({.offset = offset, .max_bytes = 1}, core_.IfAlive(on_read));
 }
 
-QueueBacklog BacklogWatch::Backlog() const {
+QueueBacklog BacklogTracker::Backlog() const {
   constexpr int64_t kWorkersRememberedUs = 60'000'000;
   const DeliveryTable& table = core_.table;
   const QueueState& applied = core_.applied();
-  const Moment now{core_.executor().NowUs(), core_.partition.context().DateMs()};
+  const ClockReading now{core_.executor().NowUs(), core_.partition.context().DateMs()};
   QueueBacklog backlog{.queue = applied.name,
                        .topic = core_.partition.where().topic,
                        .partition = core_.partition.where().partition,
                        .start_offset = table.start_offset(),
                        .end_offset = core_.end_offset(),
                        .waiting = Waiting(),
-                       .in_flight = table.records(Phase::kLocked),
-                       .delayed = table.records(Phase::kDelayed),
-                       .dying = table.records(Phase::kCondemned),
+                       .in_flight = table.records(RecordState::kAcquired),
+                       .delayed = table.records(RecordState::kDelayed),
+                       .dying = table.records(RecordState::kArchiving),
                        .dead = applied.dead.index().offsets,
                        .accepted_total = applied.accepted_total,
                        .dead_total = applied.dead_total,

@@ -1,5 +1,5 @@
-// Parcel: gathers the records that one worker gets in one answer. A batch goes whole, as it is
-// stored, unless the worker gets less than a quarter of it. Pure.
+// AcquiredRecordsBuilder: gathers the records that one worker gets in one answer. A batch goes
+// whole, as it is stored, unless the worker gets less than a quarter of it. Pure.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace jangada::server::queues {
 
-class Parcel {
+class AcquiredRecordsBuilder {
  public:
   /// Whether a worker that gets so many of its records should get a slice, and not all of it.
   static bool IsWorthSlicing(const KeptBatch& batch, int64_t records);
@@ -24,7 +24,7 @@ class Parcel {
   void Add(const std::shared_ptr<KeptBatch>& batch, AcquiredRange range);
   const std::vector<AcquiredRange>& ranges() const { return ranges_; }
   /// Sets `batches` and `ranges`.
-  AcquiredRecords Pack() &&;
+  AcquiredRecords Build() &&;
 
  private:
   struct Part {

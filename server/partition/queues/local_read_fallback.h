@@ -1,6 +1,6 @@
-// BucketDetour: while the bucket is slow or fails, a queue goes on with the records on the disks.
-// The detour asks for the record that it missed, and ends once that has come. On the partition's
-// shard.
+// LocalReadFallback: while the bucket is slow or fails, a queue goes on with the records on the
+// disks. The detour asks for the record that it missed, and ends once that has come. On the
+// partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,9 @@
 
 namespace jangada::server::queues {
 
-class BucketDetour {
+class LocalReadFallback {
  public:
-  explicit BucketDetour(QueueCore& core) : core_(core) {}
+  explicit LocalReadFallback(QueueCore& core) : core_(core) {}
 
   /// The record at `offset` has not come from the bucket in time.
   void Begin(int64_t offset);
@@ -21,14 +21,14 @@ class BucketDetour {
     return is_active_ ? core_.partition.state().local_start_offset() : 0;
   }
   /// Why the last try has failed; empty: none has.
-  const std::string& hindrance() const { return hindrance_; }
+  const std::string& stall_reason() const { return stall_reason_; }
 
  private:
   void Ask(int64_t offset);
 
   QueueCore& core_;
   bool is_active_ = false;
-  std::string hindrance_;
+  std::string stall_reason_;
 };
 
 }  // namespace jangada::server::queues

@@ -1,4 +1,4 @@
-#include "server/partition/queues/parcel.h"
+#include "server/partition/queues/acquired_records_builder.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,13 +7,13 @@
 
 namespace jangada::server::queues {
 
-bool Parcel::IsWorthSlicing(const KeptBatch& batch, int64_t records) {
+bool AcquiredRecordsBuilder::IsWorthSlicing(const KeptBatch& batch, int64_t records) {
   constexpr size_t kSmallBatchBytes = 1 << 10;
   return 4 * records < batch.records && batch.stored.bytes.size() > kSmallBatchBytes;
 }
 
 /// A batch that was read again meanwhile is the same but for compaction, so its first copy serves.
-size_t Parcel::BytesOf(const Part* part, const KeptBatch& batch, OffsetRange more) {
+size_t AcquiredRecordsBuilder::BytesOf(const Part* part, const KeptBatch& batch, OffsetRange more) {
   const KeptBatch& kept = part == nullptr ? batch : *part->batch;
   const size_t whole = kept.stored.bytes.size();
   const int64_t records = more.size() + (part == nullptr ? 0 : part->records);
@@ -22,19 +22,19 @@ size_t Parcel::BytesOf(const Part* part, const KeptBatch& batch, OffsetRange mor
   return std::min(whole, before + kept.unpacked->BytesOf(more).value_or(whole));
 }
 
-bool Parcel::MayAdd(const KeptBatch& batch) const {
+bool AcquiredRecordsBuilder::MayAdd(const KeptBatch& batch) const {
   const auto found = parts_.find(batch.offsets.first);
   if (found == parts_.end() || found->second.batch.get() == &batch) return true;
-  return !batch.is_excerpt && !found->second.batch->is_excerpt;
+  return !batch.is_partial && !found->second.batch->is_partial;
 }
 
-size_t Parcel::BytesWith(const KeptBatch& batch, OffsetRange offsets) const {
+size_t AcquiredRecordsBuilder::BytesWith(const KeptBatch& batch, OffsetRange offsets) const {
   const auto found = parts_.find(batch.offsets.first);
   if (found == parts_.end()) return bytes_ + BytesOf(nullptr, batch, offsets);
   return bytes_ - found->second.bytes + BytesOf(&found->second, batch, offsets);
 }
 
-void Parcel::Add(const std::shared_ptr<KeptBatch>& batch, AcquiredRange range) {
+void AcquiredRecordsBuilder::Add(const std::shared_ptr<KeptBatch>& batch, AcquiredRange range) {
   const size_t bytes = BytesWith(*batch, range.offsets);
   Part& part = parts_.try_emplace(batch->offsets.first, Part{batch}).first->second;
   part.bytes += bytes - std::exchange(bytes_, bytes);
@@ -44,7 +44,7 @@ void Parcel::Add(const std::shared_ptr<KeptBatch>& batch, AcquiredRange range) {
   ranges_.push_back(range);
 }
 
-AcquiredRecords Parcel::Pack() && {
+AcquiredRecords AcquiredRecordsBuilder::Build() && {
   AcquiredRecords acquired{.ranges = std::move(ranges_)};
   std::ranges::sort(acquired.ranges, {}, &AcquiredRange::offsets);
   for (auto& [base_offset, part] : parts_) {

@@ -1,4 +1,5 @@
-// WorkerLine: what the parts of one worker's stream share. All of them run on the stream's strand.
+// WorkerContext: what the parts of one worker's stream share. All of them run on the stream's
+// strand.
 #pragma once
 
 #include <functional>
@@ -10,23 +11,23 @@
 
 namespace jangada::server::grpc_api {
 
-struct WorkerLine {
+struct WorkerContext {
   /// `its_post` runs a task on the strand, unless the stream has finished. Any thread may call a
   /// copy of it at any time.
-  WorkerLine(ServiceContext& its_shared, const Admission& its_admission, const CallScope& its_scope,
-             std::function<void(Callback<>)> its_post)
+  WorkerContext(ServiceContext& its_shared, const Admission& its_admission,
+                const CallScope& its_scope, std::function<void(Callback<>)> its_post)
       : shared(its_shared), admission(its_admission), scope(its_scope), post(std::move(its_post)) {}
 
   /// A callback for any thread that runs `function` on the strand.
   template <class... Args, class F>
-  Callback<Args...> Then(F function) const {
+  Callback<Args...> OnStrand(F function) const {
     return [post = post, function = std::move(function)](Args... args) mutable {
       post([function = std::move(function), ... args = std::move(args)]() mutable {
         function(std::move(args)...);
       });
     };
   }
-  QueueSeat SeatAt(const TopicPartition& where) const { return {queue, worker_id, where}; }
+  QueueWorkerRef WorkerAt(const TopicPartition& where) const { return {queue, worker_id, where}; }
 
   ServiceContext& shared;
   const Admission& admission;

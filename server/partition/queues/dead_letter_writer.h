@@ -1,6 +1,6 @@
-// Courier: writes the dead letters of a queue's condemned records, one batch at a time. It copies
-// the records, logs the Dispatch, sends it until the target has it, and only then buries them.
-// While the target is unavailable they wait. On the partition's shard.
+// DeadLetterWriter: writes the dead letters of a queue's condemned records, one batch at a time. It
+// copies the records, logs the DeadLetterBatch, sends it until the target has it, and only then
+// buries them. While the target is unavailable they wait. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -13,18 +13,18 @@
 
 namespace jangada::server::queues {
 
-class Courier {
+class DeadLetterWriter {
  public:
-  Courier(QueueCore& core, SettleJournal& journal)
-      : core_(core), journal_(journal), dispatch_(core.applied().dispatch) {}
-  ~Courier() { core_.executor().Cancel(pause_timer_); }
-  Courier(const Courier&) = delete;
-  Courier& operator=(const Courier&) = delete;
+  DeadLetterWriter(QueueCore& core, SettleJournal& journal)
+      : core_(core), journal_(journal), logged_batch_(core.applied().dead_letter_batch) {}
+  ~DeadLetterWriter() { core_.executor().Cancel(pause_timer_); }
+  DeadLetterWriter(const DeadLetterWriter&) = delete;
+  DeadLetterWriter& operator=(const DeadLetterWriter&) = delete;
 
   /// Begins the next batch, unless one is under way.
-  void Look();
+  void Poll();
   /// Why letters have been waiting for a while; empty: they have not.
-  std::string hindrance() const;
+  std::string stall_reason() const;
 
  private:
   struct Target {
@@ -37,9 +37,9 @@ class Courier {
     GroupId target;
   };
 
-  LetterHead head() const { return {core_.applied().name, core_.partition.where()}; }
+  DeadLetterOrigin origin() const { return {core_.applied().name, core_.partition.where()}; }
   Result<Target> FindTarget() const;
-  bool IsDispatchOutdated() const;
+  bool IsBatchOutdated() const;
   void Begin(const std::vector<int64_t>& offsets);
   void CopyNext();
   void OnRead(Result<FetchResult> read);
@@ -47,13 +47,13 @@ class Courier {
   void Log();
   void Send();
   void OnSent(const Status& sent);
-  void EndDispatch();
+  void EndBatch();
   void Pause(const Error& why);
 
   QueueCore& core_;
   SettleJournal& journal_;
-  std::optional<Dispatch> dispatch_;  // it is in the log, or on its way there
-  std::optional<Producer> producer_;  // of this leader
+  std::optional<DeadLetterBatch> logged_batch_;  // it is in the log, or on its way there
+  std::optional<Producer> producer_;             // of this leader
   bool is_busy_ = false;
   // Of the batch under way.
   Target target_;

@@ -1,4 +1,4 @@
-// BacklogWatch: what an operator is told of a queue's history under this leader: the age of its
+// BacklogTracker: what an operator is told of a queue's history under this leader: the age of its
 // oldest record, when it last made progress, and when it last lost records. On the partition's
 // shard.
 #pragma once
@@ -10,17 +10,17 @@
 
 namespace jangada::server::queues {
 
-class BacklogWatch {
+class BacklogTracker {
  public:
-  explicit BacklogWatch(const QueueCore& core)
+  explicit BacklogTracker(const QueueCore& core)
       : core_(core), progress_us_(core.executor().NowUs()), lost_(core.applied().lost_total) {}
 
-  void OnAsked() { asked_us_ = core_.executor().NowUs(); }
+  void OnWorkerRequest() { asked_us_ = core_.executor().NowUs(); }
   void OnProgress() { progress_us_ = core_.executor().NowUs(); }
   /// After each turn in which the queue changed.
-  void Look();
+  void Update();
   /// Reads the date of the oldest record, if that is another than at the last call.
-  void DateOldest();
+  void ReadOldestTimestamp();
   /// All but the hindrance.
   QueueBacklog Backlog() const;
 
