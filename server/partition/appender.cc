@@ -165,9 +165,9 @@ AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadersh
 
 AppendOutcome Appender::ConfirmLeadership(const ValidBatch& batch) {
   batch.call->ArmTimer();
-  replica_.ReadBarrier([this, alive = core_.life(), batch](const Status& leads) {
+  replica_.ReadBarrier([this, lifetime = core_.lifetime().watch(), batch](const Status& leads) {
     if (!leads.ok()) return batch.call->Answer(leads.error());
-    if (alive.expired()) return batch.call->Answer(PartitionClosed());
+    if (lifetime.has_ended()) return batch.call->Answer(PartitionClosed());
     AppendOrWait(batch, Leadership::kConfirmed);
   });
   return AppendOutcome::kUnderWay;

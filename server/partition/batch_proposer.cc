@@ -38,9 +38,9 @@ Result<int64_t> BatchProposer::Propose(const ValidBatch& batch) {
                               .duplicate = false},
                 *call);
   };
-  const Status accepted =
-      replica_.TryAppend(raft::EntryType::kRecords, std::move(payload), batch.record_count,
-                         core_.IfAlive(std::move(acknowledge)), batch.call->deadline_us(), crc);
+  const Status accepted = replica_.TryAppend(
+      raft::EntryType::kRecords, std::move(payload), batch.record_count,
+      core_.lifetime().Guard(std::move(acknowledge)), batch.call->deadline_us(), crc);
   if (!accepted.ok()) return accepted.error();
   if (batch.producer) in_flight_.OnProposed(*batch.producer, flight);
   return base_offset;

@@ -96,7 +96,8 @@ void BatchValidator::CheckFirstOf(CallerKey caller) {
        limits = BatchLimitsOf(core_.config())]() mutable {
         return CheckRecords(std::move(batch), limits);
       },
-      core_.IfAlive([this, caller](Checked checked) { OnChecked(caller, std::move(checked)); }));
+      core_.lifetime().Guard(
+          [this, caller](Checked checked) { OnChecked(caller, std::move(checked)); }));
 }
 
 /// The queue stays while `next_` runs, so a batch that arrives meanwhile goes behind the others.

@@ -195,12 +195,12 @@ void Compactor::Propose(const CompactCommand& command,
   ++proposals_;
   if (context_.uploader == nullptr) return Append(command, std::move(waiting));
   // The bucket must get each record, and each tombstone above all, before a pass removes it.
-  auto on_uploaded = [this, alive = std::weak_ptr<bool>(life_), command,
+  auto on_uploaded = [this, lifetime = lifetime_.watch(), command,
                       waiting = std::move(waiting)](Status uploaded) mutable {
-    if (alive.expired())
+    if (lifetime.has_ended())
       uploaded = Error{ErrorCode::kNotLeader, "the leader has changed; try again"};
     if (uploaded.ok()) return Append(command, std::move(waiting));
-    if (!alive.expired()) --proposals_;
+    if (!lifetime.has_ended()) --proposals_;
     for (auto& done : waiting) done(uploaded.error());
   };
   context_.uploader->AwaitChunks(std::max(command.clean_point, command.delete_horizon),
@@ -209,9 +209,9 @@ void Compactor::Propose(const CompactCommand& command,
 
 void Compactor::Append(const CompactCommand& command,
                        std::vector<Callback<Result<int64_t>>> waiting) {
-  auto on_applied = [this, alive = std::weak_ptr<bool>(life_), clean_point = command.clean_point,
+  auto on_applied = [this, lifetime = lifetime_.watch(), clean_point = command.clean_point,
                      waiting = std::move(waiting)](const Result<Proposed>& proposed) mutable {
-    if (!alive.expired()) --proposals_;
+    if (!lifetime.has_ended()) --proposals_;
     for (auto& done : waiting) {
       done(proposed.ok() ? Result<int64_t>(clean_point) : proposed.error());
     }

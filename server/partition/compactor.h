@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/callback.h"
+#include "base/lifetime.h"
 #include "server/cluster/partition_view.h"
 #include "server/cluster/topic_config.h"
 #include "server/partition/append_times.h"
@@ -92,7 +93,7 @@ class Compactor {
 
   int64_t delay_us_ = 0;  // of the timer; short after an operator's order, and then growing
   Executor::TimerId timer_ = 0;
-  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace jangada::server

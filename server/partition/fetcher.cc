@@ -90,9 +90,9 @@ void Fetcher::StartFetch(Fetch fetch) {
   const int64_t offset = fetch.offset;
   const size_t max_bytes = fetch.max_bytes;
   replica_.ReadOffset(offset, max_bytes,
-                      [this, alive = core_.life(),
+                      [this, lifetime = core_.lifetime().watch(),
                        fetch = std::move(fetch)](Result<std::vector<raft::Entry>> read) mutable {
-                        if (alive.expired()) return fetch.done(PartitionClosed());
+                        if (lifetime.has_ended()) return fetch.done(PartitionClosed());
                         OnFetched(std::move(fetch), std::move(read));
                       });
 }
@@ -101,13 +101,13 @@ void Fetcher::StartFetch(Fetch fetch) {
 /// consumer that is told "out of range" resets its position, so only a confirmed leader says it.
 void Fetcher::StartFetchBeyondEnd(Fetch fetch) {
   if (!replica_.IsReadyLeader()) return AwaitOffset(std::move(fetch));
-  replica_.ReadBarrier(
-      [this, alive = core_.life(), fetch = std::move(fetch)](const Status& barrier) mutable {
-        if (!barrier.ok()) return fetch.done(barrier.error());
-        if (alive.expired()) return fetch.done(PartitionClosed());
-        if (fetch.offset > state_.high_watermark()) return fetch.done(OutOfRange(fetch.offset));
-        StartFetch(std::move(fetch));
-      });
+  replica_.ReadBarrier([this, lifetime = core_.lifetime().watch(),
+                        fetch = std::move(fetch)](const Status& barrier) mutable {
+    if (!barrier.ok()) return fetch.done(barrier.error());
+    if (lifetime.has_ended()) return fetch.done(PartitionClosed());
+    if (fetch.offset > state_.high_watermark()) return fetch.done(OutOfRange(fetch.offset));
+    StartFetch(std::move(fetch));
+  });
 }
 
 void Fetcher::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
@@ -169,9 +169,10 @@ void Fetcher::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries) 
 void Fetcher::AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_offset) {
   const int64_t offset = fetch.offset;
   aborts_.Find(offset, end_offset,
-               [this, alive = core_.life(), fetch = std::move(fetch), result = std::move(result)](
+               [this, lifetime = core_.lifetime().watch(), fetch = std::move(fetch),
+                result = std::move(result)](
                    const Result<std::vector<storage::AbortedTransaction>>& aborted) mutable {
-                 if (alive.expired()) return fetch.done(PartitionClosed());
+                 if (lifetime.has_ended()) return fetch.done(PartitionClosed());
                  // Meanwhile the store may have dropped the rows, with the log or with its
                  // beginning.
                  if (const Status serves = CheckServes(fetch); !serves.ok()) {
@@ -209,9 +210,9 @@ void Fetcher::StartRemoteFetch(Fetch fetch) {
   const size_t max_bytes = fetch.max_bytes;
   TieredLog(core_).ReadRemote(
       offset, max_bytes, wait_us,
-      [this, alive = core_.life(), end = state_.chunks().index().end_offset,
+      [this, lifetime = core_.lifetime().watch(), end = state_.chunks().index().end_offset,
        fetch = std::move(fetch)](Result<bucket::RemoteRecords> read) mutable {
-        if (alive.expired()) return fetch.done(PartitionClosed());
+        if (lifetime.has_ended()) return fetch.done(PartitionClosed());
         OnRemoteRead(std::move(fetch), std::move(read), end);
       });
 }
@@ -282,7 +283,7 @@ void Fetcher::OnBatchApplied(const raft::Entry& entry) {
 void Fetcher::TellWaiters(Waiters& waiters, size_t bytes) {
   if (waiters.fetches.empty() || bytes == 0) return;
   if (std::exchange(waiters.untold_bytes, waiters.untold_bytes + bytes) > 0) return;
-  core_.executor().Defer(core_.IfAlive(
+  core_.executor().Defer(core_.lifetime().Guard(
       [&waiters] { waiters.fetches.OnCommitted(std::exchange(waiters.untold_bytes, 0)); }));
 }
 

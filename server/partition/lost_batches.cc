@@ -24,9 +24,9 @@ void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Statu
   if (base_offset >= std::min(end_offset, state_.high_watermark())) {
     return RepeatDecisions(std::move(done));
   }
-  auto on_read = [this, alive = core_.life(), base_offset, end_offset,
+  auto on_read = [this, lifetime = core_.lifetime().watch(), base_offset, end_offset,
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!read.ok() && read.error().code == ErrorCode::kDataCorrupt) {
       return RebuildOrGiveUp(base_offset, end_offset, std::move(done));
     }
@@ -42,9 +42,9 @@ void LostBatches::GiveUpBehindWrites(int64_t base_offset, int64_t end_offset,
                                      Callback<Status> done) {
   core_.context().store.Reload(
       core_.group(), core_.executor(),
-      [this, alive = core_.life(), base_offset, end_offset,
+      [this, lifetime = core_.lifetime().watch(), base_offset, end_offset,
        done = std::move(done)](const Result<storage::GroupState>&) mutable {
-        if (alive.expired()) return done(PartitionClosed());
+        if (lifetime.has_ended()) return done(PartitionClosed());
         GiveUp(base_offset, end_offset, std::move(done));
       });
 }
@@ -52,9 +52,9 @@ void LostBatches::GiveUpBehindWrites(int64_t base_offset, int64_t end_offset,
 // The other replicas are repaired from a rebuilt marker as from any sound copy.
 void LostBatches::RebuildOrGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
   using Aborted = Result<std::vector<storage::AbortedTransaction>>;
-  auto on_read = [this, alive = core_.life(), base_offset, end_offset,
+  auto on_read = [this, lifetime = core_.lifetime().watch(), base_offset, end_offset,
                   done = std::move(done)](const Aborted& aborted) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!aborted.ok()) return done(aborted.error());
     std::vector<raft::Entry> markers = RebuildAbortMarkers(
         core_.context().store.damage().Lost(core_.group(), base_offset, kBatchesInCommand),
@@ -62,9 +62,9 @@ void LostBatches::RebuildOrGiveUp(int64_t base_offset, int64_t end_offset, Callb
     if (markers.empty()) return ProposeGiveUp(base_offset, end_offset, std::move(done));
     log::Warn("lost abort markers are rebuilt group={} count={}", core_.group().value(),
               markers.size());
-    replica_.ReplaceEntries(std::move(markers), [this, alive, base_offset, end_offset,
+    replica_.ReplaceEntries(std::move(markers), [this, lifetime, base_offset, end_offset,
                                                  done = std::move(done)](Status status) mutable {
-      if (alive.expired()) return done(PartitionClosed());
+      if (lifetime.has_ended()) return done(PartitionClosed());
       status.ok() ? GiveUp(base_offset, end_offset, std::move(done)) : done(std::move(status));
     });
   };
@@ -93,10 +93,10 @@ void LostBatches::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callbac
             " is not that of whole record batches within the named offsets; make a new plan"});
   }
   replica_.Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
-                  [this, alive = core_.life(), next, end_offset,
+                  [this, lifetime = core_.lifetime().watch(), next, end_offset,
                    done = std::move(done)](const Result<Proposed>& proposed) mutable {
                     if (!proposed.ok()) return done(proposed.error());
-                    if (alive.expired()) return done(PartitionClosed());
+                    if (lifetime.has_ended()) return done(PartitionClosed());
                     GiveUpBehindWrites(next, end_offset, std::move(done));
                   });
 }

@@ -21,16 +21,17 @@ void FindLoss(const PartitionCore& core, int64_t offset, int64_t end_offset,
               Callback<Result<bool>> done) {
   offset = std::max(offset, core.state().local_start_offset());
   if (offset >= end_offset) return done(false);
-  auto on_read = [&core, alive = core.life(), end_offset,
+  auto on_read = [&core, lifetime = core.lifetime().watch(), end_offset,
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!read.ok() && read.error().code == ErrorCode::kDataCorrupt) return done(true);
     if (!read.ok()) return done(read.error());
     if (read->empty() || std::ranges::any_of(*read, WasGivenUp)) return done(!read->empty());
     const int64_t next = read->back().base_offset + read->back().record_count;
     // Reads from the cache answer at once, and must not fill the stack or the shard's turn.
-    core.executor().Post([&core, alive, next, end_offset, done = std::move(done)]() mutable {
-      alive.expired() ? done(PartitionClosed()) : FindLoss(core, next, end_offset, std::move(done));
+    core.executor().Post([&core, lifetime, next, end_offset, done = std::move(done)]() mutable {
+      lifetime.has_ended() ? done(PartitionClosed())
+                           : FindLoss(core, next, end_offset, std::move(done));
     });
   };
   core.replica().ReadOffset(offset, kSearchedBytes, std::move(on_read));
@@ -60,9 +61,9 @@ std::vector<raft::Entry> RebuildAbortMarkers(std::span<const storage::DamagedEnt
 void FindLostCommit(const PartitionCore& core, const OpenTransaction& open,
                     Callback<Result<bool>> done) {
   using Aborted = Result<std::vector<storage::AbortedTransaction>>;
-  auto on_read = [&core, alive = core.life(), open,
+  auto on_read = [&core, lifetime = core.lifetime().watch(), open,
                   done = std::move(done)](const Aborted& aborted) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!aborted.ok()) return done(aborted.error());
     if (std::ranges::count(*aborted, open.begun.producer.producer_id,
                            &storage::AbortedTransaction::producer_id) > 0) {

@@ -73,8 +73,9 @@ template <class Search, class Then>
 void SearchAside(const PartitionCore& core, Search search, OffsetFinder::Done done, Then then) {
   RunAside(core.options().workers, CallerKeyOf(core.where().topic), core.executor(),
            std::move(search),
-           [alive = core.life(), done = std::move(done), then](const auto& found) mutable {
-             if (alive.expired()) return done(PartitionClosed());
+           [lifetime = core.lifetime().watch(), done = std::move(done),
+            then](const auto& found) mutable {
+             if (lifetime.has_ended()) return done(PartitionClosed());
              if (!found.ok()) return done(found.error());
              then(*found, std::move(done));
            });
@@ -103,10 +104,10 @@ OffsetFinder::Done OffsetFinder::WithEnds(Done done) const {
 }
 
 void OffsetFinder::ListOffset(int64_t timestamp_ms, Done done) {
-  replica_.ReadBarrier([this, alive = core_.life(), timestamp_ms,
+  replica_.ReadBarrier([this, lifetime = core_.lifetime().watch(), timestamp_ms,
                         done = std::move(done)](const Status& barrier) mutable {
     if (!barrier.ok()) return done(barrier.error());
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     done = WithEnds(std::move(done));
     if (timestamp_ms == kLatestOffset) return done(Listed(state_.high_watermark(), -1));
     if (timestamp_ms == kEarliestOffset) return done(Listed(state_.log_start_offset(), -1));
@@ -139,10 +140,10 @@ void OffsetFinder::ListMaxTimestamp(Done done) {
     return ListPeak(std::move(done));
   }
   SeekRemote(state_.log_start_offset(), remote_ms,
-             [this, alive = core_.life(), remote_ms,
+             [this, lifetime = core_.lifetime().watch(), remote_ms,
               done = std::move(done)](const Result<ListedOffset>& found) mutable {
                if (!found.ok() || found->offset >= 0) return done(found);
-               if (alive.expired()) return done(PartitionClosed());
+               if (lifetime.has_ended()) return done(PartitionClosed());
                // That record is deleted.
                if (!state_.chunks().is_restored()) return ListPeak(std::move(done));
                BisectTime({}, remote_ms, std::move(done));
@@ -154,10 +155,10 @@ void OffsetFinder::BisectTime(ListedOffset best, int64_t too_late_ms, Done done)
   if (best.timestamp_ms + 1 >= too_late_ms) return done(best);
   const int64_t middle_ms = std::midpoint(too_late_ms - 1, best.timestamp_ms + 1);
   SeekRemote(state_.log_start_offset(), middle_ms,
-             [=, this, alive = core_.life(),
+             [=, this, lifetime = core_.lifetime().watch(),
               done = std::move(done)](const Result<ListedOffset>& found) mutable {
                if (!found.ok()) return done(found);
-               if (alive.expired()) return done(PartitionClosed());
+               if (lifetime.has_ended()) return done(PartitionClosed());
                if (found->offset < 0) return BisectTime(best, middle_ms, std::move(done));
                if (found->timestamp_ms >= too_late_ms) return done(found);  // it came meanwhile
                BisectTime(*found, too_late_ms, std::move(done));
@@ -176,9 +177,9 @@ void OffsetFinder::ListPeak(Done done) {
   }
   if (peak->base_offset >= start) return FindGreatest(peak->base_offset, std::move(done));
   // What is left of its batch, if anything, may all be earlier than the next peak.
-  FindGreatest(start, [this, alive = core_.life(), next = state_.next_peak(),
+  FindGreatest(start, [this, lifetime = core_.lifetime().watch(), next = state_.next_peak(),
                        done = std::move(done)](const Result<ListedOffset>& left) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!left.ok() || !next || left->timestamp_ms >= next->timestamp_ms) return done(left);
     FindGreatest(next->base_offset, std::move(done));
   });
@@ -186,9 +187,9 @@ void OffsetFinder::ListPeak(Done done) {
 
 /// The record with the greatest timestamp from `offset` on, in the batch that holds it.
 void OffsetFinder::FindGreatest(int64_t offset, Done done) {
-  auto on_read = [this, alive = core_.life(), offset,
+  auto on_read = [this, lifetime = core_.lifetime().watch(), offset,
                   done = std::move(done)](const Result<Entries>& read) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!read.ok()) return done(read.error());
     if (read->empty() || storage::IsMarker(read->front().payload.view())) {
       return done(ListedOffset{});
@@ -206,9 +207,9 @@ void OffsetFinder::FindGreatest(int64_t offset, Done done) {
 /// Peaks below the clean point may name records that are gone. From `end_offset` on none is greater
 /// than the batch before it.
 void OffsetFinder::ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak best, Done done) {
-  auto on_read = [this, alive = core_.life(), end_offset, best,
+  auto on_read = [this, lifetime = core_.lifetime().watch(), end_offset, best,
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!read.ok()) return done(read.error());
     const int64_t next =
         read->empty() ? end_offset : read->back().base_offset + read->back().record_count;
@@ -235,9 +236,10 @@ void OffsetFinder::SeekRemote(int64_t offset, int64_t timestamp_ms, Done done) {
   if (!state_.IsRemote(offset)) return ListByTime(timestamp_ms, std::move(done));
   TieredLog(core_).SeekTime(
       offset, timestamp_ms,
-      [this, alive = core_.life(), timestamp_ms, end = state_.chunks().index().end_offset,
+      [this, lifetime = core_.lifetime().watch(), timestamp_ms,
+       end = state_.chunks().index().end_offset,
        done = std::move(done)](const Result<std::optional<int64_t>>& found) mutable {
-        if (alive.expired()) return done(PartitionClosed());
+        if (lifetime.has_ended()) return done(PartitionClosed());
         if (!found.ok()) return done(found.error());
         const int64_t from = std::max(found->value_or(end), state_.log_start_offset());
         if (!state_.IsRemote(from)) return ListByTime(timestamp_ms, std::move(done));
@@ -247,42 +249,41 @@ void OffsetFinder::SeekRemote(int64_t offset, int64_t timestamp_ms, Done done) {
 
 /// In the local log.
 void OffsetFinder::ListByTime(int64_t timestamp_ms, Done done) {
-  replica_.FindTimestamp(
-      timestamp_ms, [this, alive = core_.life(), timestamp_ms, start = state_.local_start_offset(),
-                     done = std::move(done)](const Result<storage::OffsetAndTime>& found) mutable {
-        if (alive.expired()) return done(PartitionClosed());
-        if (state_.IsRemote(start))
-          return SeekRemote(start, timestamp_ms, std::move(done));  // trimmed
-        if (!found.ok()) return done(found.error());
-        if (found->offset >= 0 && found->offset < state_.local_start_offset()) {
-          // It was removed, yet lies on the disk still.
-          return ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
-        }
-        if (!HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms())) {
-          return done(found->offset < 0 ? ListedOffset{}
-                                        : Listed(found->offset, found->timestamp_ms));
-        }
-        // The index was made from the headers. If the last records before its answer contradict
-        // it, only the records can tell.
-        constexpr int64_t kProbedOffsets = 8;  // some may be markers
-        const int64_t end = found->offset < 0 ? state_.high_watermark() : found->offset;
-        ScanForTime(std::max(state_.local_start_offset(), end - kProbedOffsets), timestamp_ms,
-                    [this, alive, timestamp_ms, end,
-                     done = std::move(done)](const Result<ListedOffset>& probed) mutable {
-                      if (alive.expired()) return done(PartitionClosed());
-                      if (!probed.ok() || probed->offset < 0 || probed->offset >= end)
-                        return done(probed);
-                      ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
-                    });
-      });
+  replica_.FindTimestamp(timestamp_ms, [this, lifetime = core_.lifetime().watch(), timestamp_ms,
+                                        start = state_.local_start_offset(),
+                                        done = std::move(done)](
+                                           const Result<storage::OffsetAndTime>& found) mutable {
+    if (lifetime.has_ended()) return done(PartitionClosed());
+    if (state_.IsRemote(start)) return SeekRemote(start, timestamp_ms, std::move(done));  // trimmed
+    if (!found.ok()) return done(found.error());
+    if (found->offset >= 0 && found->offset < state_.local_start_offset()) {
+      // It was removed, yet lies on the disk still.
+      return ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
+    }
+    if (!HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms())) {
+      return done(found->offset < 0 ? ListedOffset{} : Listed(found->offset, found->timestamp_ms));
+    }
+    // The index was made from the headers. If the last records before its answer contradict
+    // it, only the records can tell.
+    constexpr int64_t kProbedOffsets = 8;  // some may be markers
+    const int64_t end = found->offset < 0 ? state_.high_watermark() : found->offset;
+    ScanForTime(std::max(state_.local_start_offset(), end - kProbedOffsets), timestamp_ms,
+                [this, lifetime, timestamp_ms, end,
+                 done = std::move(done)](const Result<ListedOffset>& probed) mutable {
+                  if (lifetime.has_ended()) return done(PartitionClosed());
+                  if (!probed.ok() || probed->offset < 0 || probed->offset >= end)
+                    return done(probed);
+                  ScanForTime(state_.local_start_offset(), timestamp_ms, std::move(done));
+                });
+  });
 }
 
 void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done done) {
   TieredLog(core_).Read(
       from_offset, kScanBytes,
-      [this, alive = core_.life(), from_offset, timestamp_ms,
+      [this, lifetime = core_.lifetime().watch(), from_offset, timestamp_ms,
        done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
-        if (alive.expired()) return done(PartitionClosed());
+        if (lifetime.has_ended()) return done(PartitionClosed());
         if (!read.ok()) return done(read.error());
         if (read->empty()) return done(ListedOffset{});
         const bool trusted =
@@ -320,12 +321,12 @@ void OffsetFinder::FindEpochEnd(int32_t epoch, Callback<Result<EpochEnd>> done) 
     const PartitionState::TermEnd end = state_.EndOf(asked);
     return done(EpochEnd{static_cast<int32_t>(end.term), end.end_offset});
   }
-  replica_.ReadBarrier(
-      [this, alive = core_.life(), epoch, done = std::move(done)](const Status& barrier) mutable {
-        if (!barrier.ok()) return done(barrier.error());
-        if (alive.expired()) return done(PartitionClosed());
-        done(EpochEnd{epoch, state_.high_watermark()});
-      });
+  replica_.ReadBarrier([this, lifetime = core_.lifetime().watch(), epoch,
+                        done = std::move(done)](const Status& barrier) mutable {
+    if (!barrier.ok()) return done(barrier.error());
+    if (lifetime.has_ended()) return done(PartitionClosed());
+    done(EpochEnd{epoch, state_.high_watermark()});
+  });
 }
 
 }  // namespace jangada::server

@@ -4,10 +4,10 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "base/result.h"
 #include "server/partition/partition_options.h"
 #include "server/partition/partition_state.h"
@@ -60,15 +60,8 @@ class PartitionCore {
                 std::to_string(state_.high_watermark()) + " (the end)"};
   }
 
-  /// Expires when the partition is destroyed.
-  std::weak_ptr<bool> life() const { return life_; }
-  /// A completion that is dropped if the partition is gone.
-  template <class F>
-  auto IfAlive(F function) const {
-    return [alive = life(), function = std::move(function)](auto&&... args) mutable {
-      if (!alive.expired()) function(std::forward<decltype(args)>(args)...);
-    };
-  }
+  /// Ends when the partition is destroyed.
+  const Lifetime& lifetime() const { return lifetime_; }
 
  private:
   // Constant after construction.
@@ -76,7 +69,7 @@ class PartitionCore {
   const ReplicaContext context_;
   const PartitionState& state_;
   Replica* const replica_;
-  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  const Lifetime lifetime_;
 
   TopicPartition where_ = options_.where;
   bool in_trash_ = options_.in_trash;

@@ -69,12 +69,12 @@ void Trimmer::ProposeTrim(int64_t offset, Callback<Result<int64_t>> done) {
   auto propose = [this, offset, done = std::move(done)](int64_t records_end) mutable {
     TrimCommand trim{offset};
     if (records_end < offset) trim.records_end = records_end;
-    replica_.Append(
-        raft::EntryType::kCommand, EncodeCommand(trim), 0,
-        core_.IfAlive([this, done = std::move(done)](const Result<Proposed>& proposed) mutable {
-          if (!proposed.ok()) return done(proposed.error());
-          done(state_.log_start_offset());
-        }));
+    replica_.Append(raft::EntryType::kCommand, EncodeCommand(trim), 0,
+                    core_.lifetime().Guard(
+                        [this, done = std::move(done)](const Result<Proposed>& proposed) mutable {
+                          if (!proposed.ok()) return done(proposed.error());
+                          done(state_.log_start_offset());
+                        }));
   };
   // The records of an open transaction may yet be committed.
   if (!state_.has_transactions() || state_.last_stable_offset() < offset ||
@@ -83,7 +83,8 @@ void Trimmer::ProposeTrim(int64_t offset, Callback<Result<int64_t>> done) {
   }
   if (state_.records_end_offset() <= offset) return propose(state_.records_end_offset());
   if (state_.IsRemote(offset - 1)) return propose(offset);  // a trim never waits for the bucket
-  FindRecordsEnd(read_, state_.log_start_offset(), offset, core_.IfAlive(std::move(propose)));
+  FindRecordsEnd(read_, state_.log_start_offset(), offset,
+                 core_.lifetime().Guard(std::move(propose)));
 }
 
 // ---- retention ----
@@ -118,19 +119,21 @@ void Trimmer::CheckRetention() {
   appended_since_check_ = false;
   // What others synced may be committed before it is synced here, and is in no row until then: all
   // that there are may have expired, and the newest record not.
-  replica_.WhenSynced(
-      replica_.applied(),
-      core_.IfAlive([this, high_watermark = state_.high_watermark()](const Status& synced) {
-        retention_under_way_ = false;
-        if (synced.ok() && replica_.IsReadyLeader()) ReadRetentionRows(high_watermark);
-      }));
+  replica_.WhenSynced(replica_.applied(),
+                      core_.lifetime().Guard(
+                          [this, high_watermark = state_.high_watermark()](const Status& synced) {
+                            retention_under_way_ = false;
+                            if (synced.ok() && replica_.IsReadyLeader())
+                              ReadRetentionRows(high_watermark);
+                          }));
 }
 
 void Trimmer::ReadRetentionRows(int64_t high_watermark) {
   retention_under_way_ = true;
   core_.context().store.ReadSparse(
       core_.group(), core_.executor(),
-      core_.IfAlive([this, high_watermark](const Result<std::vector<storage::SparseRow>>& rows) {
+      core_.lifetime().Guard([this,
+                              high_watermark](const Result<std::vector<storage::SparseRow>>& rows) {
         retention_under_way_ = false;
         if (!rows.ok() || !replica_.IsReadyLeader()) return;
         state_.has_remote_records() ? JudgeChunks(*rows) : OnRetentionRows(*rows, high_watermark);
@@ -146,7 +149,7 @@ void Trimmer::JudgeChunks(const std::vector<storage::SparseRow>& rows) {
   retention_under_way_ = true;
   FindFirstKeptChunk(core_, policy, state_.log_start_offset(),
                      WithoutQueueCommands(rows, state_.queues().command_bytes()),
-                     core_.IfAlive([this, config, policy](const KeptChunk& kept) {
+                     core_.lifetime().Guard([this, config, policy](const KeptChunk& kept) {
                        retention_under_way_ = false;
                        if (!replica_.IsReadyLeader() || config != core_.config()) return;
                        if (kept.offset > state_.log_start_offset()) appended_since_check_ = true;
@@ -198,7 +201,7 @@ void Trimmer::JudgeRecords(AgeScan scan) {
   retention_under_way_ = true;
   replica_.ReadOffset(
       scan.next, kJudgedAtOnce,
-      core_.IfAlive([this, scan](const Result<std::vector<raft::Entry>>& read) mutable {
+      core_.lifetime().Guard([this, scan](const Result<std::vector<raft::Entry>>& read) mutable {
         retention_under_way_ = false;
         if (!replica_.IsReadyLeader()) return;
         if (scan.retention_ms != core_.config().retention_ms)
@@ -244,26 +247,28 @@ void Trimmer::VerifyAges(AgeScan scan, int64_t due_ms) {
   retention_under_way_ = true;
   replica_.ReadOffset(
       scan.next, kJudgedAtOnce,
-      core_.IfAlive([this, scan, due_ms](const Result<std::vector<raft::Entry>>& read) mutable {
-        retention_under_way_ = false;
-        if (!replica_.IsReadyLeader() || scan.retention_ms != core_.config().retention_ms) return;
-        const int64_t now_ms = core_.executor().WallNowMs();
-        if (!read.ok() || read->empty() || !core_.context().MayDeleteByAge()) {
-          return EndRetention(scan.next, now_ms);
-        }
-        for (const raft::Entry& entry : *read) {
-          if (entry.base_offset >= scan.end) return EndRetention(scan.end, due_ms);
-          const int64_t time_ms = storage::NewestRecordMs(entry);
-          const int64_t ages_at_ms = RetentionDueMs(time_ms, core_.config().retention_ms);
-          if (time_ms >= 0 && ages_at_ms >= now_ms &&
-              IsBelieved(time_ms, now_ms, core_.config().timestamp_after_max_ms)) {
-            return EndRetention(scan.next, ages_at_ms);
-          }
-          scan.next = entry.base_offset + entry.record_count;
-          scan.bytes_left -= static_cast<int64_t>(entry.size());
-        }
-        VerifyAges(scan, due_ms);
-      }));
+      core_.lifetime().Guard(
+          [this, scan, due_ms](const Result<std::vector<raft::Entry>>& read) mutable {
+            retention_under_way_ = false;
+            if (!replica_.IsReadyLeader() || scan.retention_ms != core_.config().retention_ms)
+              return;
+            const int64_t now_ms = core_.executor().WallNowMs();
+            if (!read.ok() || read->empty() || !core_.context().MayDeleteByAge()) {
+              return EndRetention(scan.next, now_ms);
+            }
+            for (const raft::Entry& entry : *read) {
+              if (entry.base_offset >= scan.end) return EndRetention(scan.end, due_ms);
+              const int64_t time_ms = storage::NewestRecordMs(entry);
+              const int64_t ages_at_ms = RetentionDueMs(time_ms, core_.config().retention_ms);
+              if (time_ms >= 0 && ages_at_ms >= now_ms &&
+                  IsBelieved(time_ms, now_ms, core_.config().timestamp_after_max_ms)) {
+                return EndRetention(scan.next, ages_at_ms);
+              }
+              scan.next = entry.base_offset + entry.record_count;
+              scan.bytes_left -= static_cast<int64_t>(entry.size());
+            }
+            VerifyAges(scan, due_ms);
+          }));
 }
 
 /// `offset`: where the log shall start. `due_ms`: when age may remove more.

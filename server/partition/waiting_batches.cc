@@ -49,7 +49,7 @@ void WaitingBatches::LookAgain() {
 
 void WaitingBatches::ResumeSoon() {
   if (queue_.empty() || std::exchange(resume_scheduled_, true)) return;
-  core_.executor().Defer(core_.IfAlive([this] {
+  core_.executor().Defer(core_.lifetime().Guard([this] {
     resume_scheduled_ = false;
     Resume();
   }));

@@ -103,7 +103,7 @@ void ServeListQueues(UnaryCall* call, const v1::ListQueuesRequest*,
         const auto sum = std::ranges::find(sums, topic->name, &QueueBacklog::topic);
         QueueBacklog backlog{.queue = name, .topic = topic->name, .partitions = 0};
         if (sum != sums.end()) backlog = *sum;
-        backlog.hindrance_detail.clear();
+        backlog.stall_detail.clear();
         silent += std::max(0, static_cast<int32_t>(topic->partitions.size()) - backlog.partitions);
         queue_messages::ToProto(backlog, entry.add_topics());
       }

@@ -91,39 +91,37 @@ void RecordFeed::Watch(const TopicPartition& where) {
 void RecordFeed::Acquire(int32_t room) {
   while (!ready_partitions_.empty() && !partitions_.contains(ready_partitions_.front()))
     ready_partitions_.pop_front();
-  if (is_acquiring_ || room <= 0 || ready_partitions_.empty()) return;
-  is_acquiring_ = true;
+  if (acquiring_.is_set() || room <= 0 || ready_partitions_.empty()) return;
+  const BusyMark::Hold hold = acquiring_.Set();
   AnswerBudget::Share probe =
       context_.shared.consume_bytes.ShareOf(context_.admission.caller().host);
   const int64_t pause_us = probe.TryResize(1) ? context_.pacer.DebtUs() : kMaxBackoffUs;
   if (pause_us > 0) {
     return RunAfter(std::min(pause_us, kMaxBackoffUs),
-                    context_.OnStrand<>([this] { is_acquiring_ = false; }));
+                    context_.OnStrand<>([hold] { hold.Release(); }));
   }
   const TopicPartition where = std::move(ready_partitions_.front());
   ready_partitions_.pop_front();
-  context_.leaders.Acquire(context_.WorkerAt(where), room,
-                           context_.OnStrand<Result<AcquiredRecords>>([this, where](auto acquired) {
-                             OnAcquired(where, std::move(acquired));
-                           }));
+  context_.leaders.Acquire(
+      context_.WorkerAt(where), room,
+      context_.OnStrand<Result<AcquiredRecords>>(
+          [this, where, hold](auto acquired) { OnAcquired(where, std::move(acquired), hold); }));
 }
 
-void RecordFeed::OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired) {
+void RecordFeed::OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired,
+                            const BusyMark::Hold& hold) {
   if (!acquired.ok() || acquired->has_more) {
     Set(where, acquired.ok() ? State::kHasRecords : State::kFailed);
   } else {
     Watch(where);
   }
-  if (!acquired.ok() || acquired->ranges.empty()) {
-    is_acquiring_ = false;
-    return;
-  }
+  if (!acquired.ok() || acquired->ranges.empty()) return hold.Release();
   const bool is_costly = IsCostlyToServe(acquired->batches, v1::RECORD_FORMAT_RECORDS);
   size_t stored_bytes = 0;
   for (const FetchedBatch& batch : acquired->batches) stored_bytes += batch.bytes.size();
   auto on_decoded =
-      context_.OnStrand<DeliveryBatch>([this, stored_bytes](DeliveryBatch delivery_batch) {
-        is_acquiring_ = false;
+      context_.OnStrand<DeliveryBatch>([this, stored_bytes, hold](DeliveryBatch delivery_batch) {
+        hold.Release();
         context_.pacer.Charge(std::min(stored_bytes, delivery_batch.bytes));
         on_deliveries_(std::move(delivery_batch));
       });

@@ -8,6 +8,7 @@
 #include <map>
 #include <vector>
 
+#include "base/busy_mark.h"
 #include "server/grpc/queues/held_deliveries.h"
 #include "server/grpc/queues/worker_context.h"
 
@@ -31,20 +32,21 @@ class RecordFeed {
   void Acquire(int32_t room);
   /// Partitions that have failed are tried again.
   void OnTick();
-  bool is_acquiring() const { return is_acquiring_; }
+  bool is_acquiring() const { return acquiring_.is_set(); }
 
  private:
   enum class State : uint8_t { kHasRecords, kWatched, kFailed };
 
   void Watch(const TopicPartition& where);
   void Set(const TopicPartition& where, State state);
-  void OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired);
+  void OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired,
+                  const BusyMark::Hold& hold);
 
   WorkerContext& context_;
   const std::function<void(DeliveryBatch)> on_deliveries_;
   std::map<TopicPartition, State> partitions_;
   std::deque<TopicPartition> ready_partitions_;  // those that have records, and some that had
-  bool is_acquiring_ = false;                    // or pausing for the quota
+  BusyMark acquiring_;                           // or pausing for the quota
 };
 
 }  // namespace jangada::server::grpc_api

@@ -17,9 +17,9 @@ using bucket::RemoteRecords;
 /// The store knows a marker once it is synced here, which the followers may have done first.
 void AddAborted(const PartitionCore& core, int64_t offset, RemoteRecords records,
                 Callback<Result<RemoteRecords>> done) {
-  auto on_synced = [&core, alive = core.life(), offset, records = std::move(records),
+  auto on_synced = [&core, lifetime = core.lifetime().watch(), offset, records = std::move(records),
                     done = std::move(done)](const Status& synced) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!synced.ok()) return done(synced.error());
     const int64_t end_offset = bucket::EndOf(records.entries.back());
     auto on_read = [records = std::move(records), done = std::move(done)](
@@ -90,19 +90,19 @@ void TieredLog::SeekTime(int64_t offset, int64_t timestamp_ms,
 
 void TieredLog::Read(int64_t offset, size_t max_bytes, Callback<Result<Entries>> done) const {
   if (core_.state().IsRemote(offset)) {
-    auto on_read = [&core = core_, alive = core_.life(), max_bytes,
+    auto on_read = [&core = core_, lifetime = core_.lifetime().watch(), max_bytes,
                     end = core_.state().chunks().index().end_offset,
                     done = std::move(done)](Result<RemoteRecords> read) mutable {
       if (!read.ok()) return done(read.error());
       if (!read->entries.empty()) return done(std::move(read->entries));
-      if (alive.expired()) return done(PartitionClosed());
+      if (lifetime.has_ended()) return done(PartitionClosed());
       TieredLog(core).Read(end, max_bytes, std::move(done));
     };
     return ReadRemote(offset, max_bytes, bucket::ChunkReader::kNoDeadline, std::move(on_read));
   }
-  auto on_read = [&core = core_, alive = core_.life(), offset, max_bytes,
+  auto on_read = [&core = core_, lifetime = core_.lifetime().watch(), offset, max_bytes,
                   done = std::move(done)](Result<Entries> read) mutable {
-    if (alive.expired() || !core.state().IsRemote(offset)) return done(std::move(read));
+    if (lifetime.has_ended() || !core.state().IsRemote(offset)) return done(std::move(read));
     TieredLog(core).Read(offset, max_bytes, std::move(done));  // a local trim came in between
   };
   core_.replica().ReadOffset(offset, max_bytes, std::move(on_read));
@@ -112,9 +112,9 @@ void TieredLog::ReadStable(int64_t offset, size_t max_bytes,
                            Callback<Result<RemoteRecords>> done) const {
   const bool is_remote = core_.state().IsRemote(offset);
   Callback<Result<RemoteRecords>> check =
-      [&core = core_, alive = core_.life(), offset, is_remote,
+      [&core = core_, lifetime = core_.lifetime().watch(), offset, is_remote,
        done = std::move(done)](Result<RemoteRecords> read) mutable {
-        if (alive.expired()) return done(PartitionClosed());
+        if (lifetime.has_ended()) return done(PartitionClosed());
         // A trim takes the rows of aborted transactions with it.
         if (!is_remote && offset < core.state().local_start_offset()) {
           return done(Error{ErrorCode::kUnavailable, "the records were trimmed meanwhile"});
@@ -126,9 +126,9 @@ void TieredLog::ReadStable(int64_t offset, size_t max_bytes,
   if (is_remote) {
     return ReadRemote(offset, max_bytes, bucket::ChunkReader::kNoDeadline, std::move(check));
   }
-  auto on_read = [&core = core_, alive = core_.life(), offset,
+  auto on_read = [&core = core_, lifetime = core_.lifetime().watch(), offset,
                   check = std::move(check)](Result<Entries> read) mutable {
-    if (alive.expired()) return check(PartitionClosed());
+    if (lifetime.has_ended()) return check(PartitionClosed());
     if (!read.ok()) return check(read.error());
     const int64_t end = core.state().last_stable_offset();
     std::erase_if(*read, [end](const raft::Entry& entry) { return entry.base_offset >= end; });

@@ -79,10 +79,10 @@ bool Acquirer::IsSuspect(const Candidate& candidate) const {
 
 void Acquirer::ServeCalls() {
   if (std::exchange(is_serving_, true)) return;
-  for (int steps = 0; !waits_ && !calls_.empty(); ++steps) {
+  for (int steps = 0; !waiting_.is_set() && !calls_.empty(); ++steps) {
     if (steps == kStepsOfTurn) {
-      waits_ = true;
-      core_.executor().Post(core_.IfAlive([this] { Resume(); }));
+      core_.executor().Post(
+          core_.lifetime().Guard([this, hold = waiting_.Set()] { Resume(hold); }));
     } else if (!Step(calls_.front())) {
       Answer();
     }
@@ -92,8 +92,8 @@ void Acquirer::ServeCalls() {
   core_.on_change();
 }
 
-void Acquirer::Resume() {
-  waits_ = false;
+void Acquirer::Resume(const BusyMark::Hold& hold) {
+  hold.Release();
   ServeCalls();
 }
 
@@ -178,59 +178,58 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
 // ---- what a call waits for ----
 
 void Acquirer::Read(const Candidate& candidate) {
-  waits_ = true;
   if (!candidate.is_new) {
     for (const auto& batch : retried_.batches()) due_records_.Add(*batch, core_.table, core_.Now());
     retried_.Clear();
   }
   const int64_t offset = candidate.offsets.first;
   const bool read_committed = core_.config.read_committed;
-  const auto on_read = [this, offset, read_committed,
+  const auto on_read = [this, offset, read_committed, hold = waiting_.Set(),
                         &window = candidate.is_new ? fresh_ : retried_](Result<FetchResult> read) {
     const bool is_outdated = offset < core_.partition.state().log_start_offset() ||
                              read_committed != core_.config.read_committed;
-    if (is_outdated) return Resume();
+    if (is_outdated) return Resume(hold);
     if (read.ok()) {
       window.Fill(*std::move(read), offset);
       damage_.clear();
-      if (window.Find(offset)) return Resume();
+      if (window.Find(offset)) return Resume(hold);
       read = Error{ErrorCode::kUnavailable, "the partition's log is being rewritten; try again"};
     }
     if (core_.partition.state().IsRemote(offset)) {
       fallback_.Begin(offset);
-      return Resume();
+      return Resume(hold);
     }
     if (read.error().code == ErrorCode::kDataCorrupt) damage_ = read.error().message;
     calls_.front().failure = read.error();
-    Resume();
+    Resume(hold);
   };
   core_.read({.offset = offset,
               .max_bytes = candidate.is_new ? kFreshReadBytes : kRetryReadBytes,
               .max_wait_us = core_.partition.state().IsRemote(offset) ? kBucketWaitUs : 0,
               .read_committed = read_committed,
               .awaits_bucket = false},
-             core_.IfAlive(on_read));
+             core_.lifetime().Guard(on_read));
 }
 
 void Acquirer::Unpack(const std::shared_ptr<KeptBatch>& batch) {
-  waits_ = true;
   const bool is_cheap = !batch->is_compressed && batch->records <= kMostRecordsUnpackedOnShard;
-  const auto on_unpacked = [this, batch](Result<UnpackedBatch> unpacked) {
+  const auto on_unpacked = [this, batch, hold = waiting_.Set()](Result<UnpackedBatch> unpacked) {
     if (!unpacked.ok()) {
       damage_ = unpacked.error().message;
       calls_.front().failure = Error{ErrorCode::kDataCorrupt, damage_};
-      return Resume();
+      return Resume(hold);
     }
     for (BatchWindow* window : {&fresh_, &retried_}) {
       const auto held = window->Find(batch->offsets.end - 1);
       if (held && held->batch == batch) window->Count(unpacked->memory_bytes());
     }
     batch->unpacked = *std::move(unpacked);
-    Resume();
+    Resume(hold);
   };
   RunAside(
       is_cheap ? nullptr : core_.partition.options().workers, core_.caller_key, core_.executor(),
-      [stored = batch->stored] { return UnpackedBatch::Of(stored); }, core_.IfAlive(on_unpacked));
+      [stored = batch->stored] { return UnpackedBatch::Of(stored); },
+      core_.lifetime().Guard(on_unpacked));
 }
 
 }  // namespace jangada::server::queues

@@ -7,6 +7,7 @@
 #include <deque>
 #include <optional>
 
+#include "base/busy_mark.h"
 #include "server/partition/queues/acquired_records_builder.h"
 #include "server/partition/queues/batch_window.h"
 #include "server/partition/queues/due_record_cache.h"
@@ -58,7 +59,7 @@ class Acquirer {
   };
 
   void ServeCalls();
-  void Resume();
+  void Resume(const BusyMark::Hold& hold);
   void Answer();
   int64_t LocksLeft() const;
   std::optional<Candidate> Choose() const;
@@ -77,7 +78,7 @@ class Acquirer {
   DueRecordCache due_records_{core_.memory()};  // of the batches that `retried_` has held
   LocalReadFallback fallback_{core_};
   bool is_serving_ = false;
-  bool waits_ = false;  // for a read, for the workers, or for the next turn
+  BusyMark waiting_;  // for a read, for the workers, or for the next turn
   std::string damage_;
 };
 

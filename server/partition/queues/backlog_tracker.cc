@@ -39,7 +39,7 @@ void BacklogTracker::ReadOldestTimestamp() {
     const auto header = storage::ReadBatchHeader(read->batches.front().bytes.view());
     oldest_ms_ = header.ok() ? header->max_timestamp_ms : -1;
   };
-  core_.read({.offset = offset, .max_bytes = 1}, core_.IfAlive(on_read));
+  core_.read({.offset = offset, .max_bytes = 1}, core_.lifetime().Guard(on_read));
 }
 
 QueueBacklog BacklogTracker::Backlog() const {

@@ -13,7 +13,7 @@ constexpr size_t kMostLetters = 1'000;
 constexpr size_t kMostLettersBytes = 256 << 10;
 constexpr int32_t kLastSequence = 1 << 30;
 constexpr int64_t kFirstPauseUs = 20'000;
-constexpr int kMostPauseDoublings = 6;
+constexpr int64_t kLongestPauseUs = 1'280'000;
 constexpr int kFailuresUntilStalled = 8;
 
 /// No other batch ever has these sequence numbers, so a target that knows them has this one.
@@ -38,8 +38,14 @@ size_t MaxBatchBytesOf(const TopicInfo* topic) {
 
 }  // namespace
 
+DeadLetterWriter::DeadLetterWriter(QueueCore& core, SettleJournal& journal)
+    : core_(core),
+      journal_(journal),
+      logged_batch_(core.applied().dead_letter_batch),
+      backoff_(kFirstPauseUs, kLongestPauseUs) {}
+
 std::string DeadLetterWriter::stall_reason() const {
-  return failures_ >= kFailuresUntilStalled ? last_failure_ : "";
+  return backoff_.failures() >= kFailuresUntilStalled ? last_failure_ : "";
 }
 
 Result<DeadLetterWriter::Target> DeadLetterWriter::FindTarget() const {
@@ -69,36 +75,47 @@ bool DeadLetterWriter::IsBatchOutdated() const {
   if (!logged_batch_ || logged_batch_->target.value() >= metadata->next_group) return false;
   const auto topic = metadata->FindTopicOfGroup(logged_batch_->target);
   return topic == nullptr || topic->deleted_at_ms ||
-         (failures_ >= kFailuresUntilStalled && topic->name != core_.config.dead_letter_topic);
+         (backoff_.failures() >= kFailuresUntilStalled &&
+          topic->name != core_.config.dead_letter_topic);
 }
 
 void DeadLetterWriter::Poll() {
-  if (is_busy_) return;
+  if (writing_.is_set() || backoff_timer_.is_pending()) return;
   if (IsBatchOutdated()) EndBatch();
   if (logged_batch_) {
     const auto topic = core_.host().metadata()->FindTopicOfGroup(logged_batch_->target);
     target_ = {logged_batch_->target, MaxBatchBytesOf(topic.get())};
     copies_records_ = logged_batch_->copies_records;
-    return Begin(logged_batch_->offsets);
+    return WriteBatch(logged_batch_->offsets);
   }
   while (core_.config.dead_letter_topic.empty() && core_.table.runs(RecordState::kArchiving) > 0) {
     core_.table.Archive(core_.table.First(RecordState::kArchiving)->offsets);
   }
-  if (core_.table.runs(RecordState::kArchiving) == 0) {
-    failures_ = 0;
-    return;
-  }
+  if (core_.table.runs(RecordState::kArchiving) == 0) return backoff_.Reset();
   const Result<Target> target = FindTarget();
-  if (!target.ok()) return Pause(target.error());
+  if (!target.ok()) return BackOff(target.error());
   target_ = *target;
   copies_records_ = core_.config.copies_dead_records;
-  Begin(core_.table.ArchivingOffsets(kMostLetters));
+  WriteBatch(core_.table.ArchivingOffsets(kMostLetters));
+}
+
+void DeadLetterWriter::WriteBatch(const std::vector<int64_t>& offsets) {
+  Steps()
+      .While(core_.lifetime().watch())
+      .Then([this, offsets](const Next& next) { next(CollectRecords(offsets)); })
+      .Then([this](const Next& next) { CopyRecords(next); })
+      .Then([this](const Next& next) { logged_batch_ ? next() : EnsureProducer(next); })
+      .Then([this](const Next& next) { logged_batch_ ? next() : LogBatch(next); })
+      .Then([this](const Next& next) { SendBatch(next); })
+      .Run([this, hold = writing_.Set()](const Status& written) {
+        hold.Release();
+        written.ok() ? backoff_.Reset() : BackOff(written.error());
+      });
 }
 
 // ---- copying ----
 
-void DeadLetterWriter::Begin(const std::vector<int64_t>& offsets) {
-  is_busy_ = true;
+Status DeadLetterWriter::CollectRecords(const std::vector<int64_t>& offsets) {
   records_.clear();
   copied_ = 0;
   for (const int64_t offset : offsets) {
@@ -109,13 +126,13 @@ void DeadLetterWriter::Begin(const std::vector<int64_t>& offsets) {
                            .dead_letter_reason = run.value.dead_letter_reason}});
     }
   }
-  if (records_.size() == offsets.size() && !offsets.empty()) return CopyNext();
+  if (records_.size() == offsets.size() && !offsets.empty()) return {};
   EndBatch();
-  Pause({ErrorCode::kDataCorrupt, "an operator has given up a command of the queue"});
+  return Error{ErrorCode::kDataCorrupt, "an operator has given up a command of the queue"};
 }
 
 /// A new dispatch ends where its batch is full. One from the log has all its records.
-void DeadLetterWriter::CopyNext() {
+void DeadLetterWriter::CopyRecords(const Next& next) {
   const int64_t log_start_offset = core_.partition.state().log_start_offset();
   for (; copied_ < records_.size(); ++copied_) {
     if (copies_records_ && records_[copied_].offset >= log_start_offset) break;
@@ -129,18 +146,23 @@ void DeadLetterWriter::CopyNext() {
     records_.resize(i);
     copied_ = i;
   }
-  if (copied_ == records_.size()) return logged_batch_ ? Send() : Log();
-  // In a later turn: the reads may all be answered at once.
-  core_.executor().Post(core_.IfAlive([this] {
-    core_.read({.offset = records_[copied_].offset, .max_bytes = 1},
-               core_.IfAlive([this](Result<FetchResult> read) { OnRead(std::move(read)); }));
+  if (copied_ == records_.size()) return next();
+  // The read begins in a later turn: reads that complete at once would otherwise recurse.
+  auto on_read = core_.lifetime().Guard(
+      [this, next](Result<FetchResult> read) { CopyFrom(std::move(read), next); });
+  core_.executor().Post(core_.lifetime().Guard([this, on_read] {
+    core_.read({.offset = records_[copied_].offset, .max_bytes = 1}, on_read);
   }));
 }
 
-void DeadLetterWriter::OnRead(Result<FetchResult> read) {
-  if (records_[copied_].offset < core_.partition.state().log_start_offset()) return CopyNext();
-  if (!read.ok()) return Pause(read.error());
-  if (read->batches.empty()) return Pause({ErrorCode::kUnavailable, "the log is being rewritten"});
+void DeadLetterWriter::CopyFrom(Result<FetchResult> read, const Next& next) {
+  if (records_[copied_].offset < core_.partition.state().log_start_offset()) {
+    return CopyRecords(next);
+  }
+  if (!read.ok()) return next(read.error());
+  if (read->batches.empty()) {
+    return next(Error{ErrorCode::kUnavailable, "the log is being rewritten"});
+  }
   const size_t overhead = DeadLetterBytes(origin(), {});
   auto copy = [batch = std::move(read->batches.front()),
                wanted =
@@ -148,65 +170,66 @@ void DeadLetterWriter::OnRead(Result<FetchResult> read) {
                most = target_.max_batch_bytes - std::min(overhead, target_.max_batch_bytes)] {
     return CopyDeadRecords(batch, wanted, most, kMostLettersBytes);
   };
+  const auto on_copied = [this, next](Result<std::vector<DeadRecord>> copied) {
+    if (!copied.ok()) return next(copied.error());
+    for (DeadRecord& dead : *copied) records_[copied_++] = std::move(dead);
+    CopyRecords(next);
+  };
   RunAside(core_.partition.options().workers, core_.caller_key, core_.executor(), std::move(copy),
-           core_.IfAlive(
-               [this](Result<std::vector<DeadRecord>> copied) { OnCopied(std::move(copied)); }));
-}
-
-void DeadLetterWriter::OnCopied(Result<std::vector<DeadRecord>> copied) {
-  if (!copied.ok()) return Pause(copied.error());
-  for (DeadRecord& dead : *copied) records_[copied_++] = std::move(dead);
-  CopyNext();
+           core_.lifetime().Guard(on_copied));
 }
 
 // ---- sending ----
 
-void DeadLetterWriter::Log() {
-  if (!producer_ || producer_->target != target_.group || producer_->sequence > kLastSequence) {
-    return core_.host().AllocateProducerId(core_.partition.group(),
-                                           core_.IfAlive([this](const Result<int64_t>& id) {
-                                             if (!id.ok()) return Pause(id.error());
-                                             producer_ = {*id, 0, target_.group};
-                                             Log();
-                                           }));
+void DeadLetterWriter::EnsureProducer(const Next& next) {
+  if (producer_ && producer_->target == target_.group && producer_->sequence <= kLastSequence) {
+    return next();
   }
-  DeadLetterBatch dead_letter_batch{.target = target_.group,
-                                    .producer_id = producer_->id,
-                                    .sequence = producer_->sequence,
-                                    .date_ms = core_.partition.context().DateMs(),
-                                    .copies_records = copies_records_,
-                                    .offsets = {}};
-  for (const DeadRecord& dead : records_) dead_letter_batch.offsets.push_back(dead.offset);
-  producer_->sequence += static_cast<int32_t>(records_.size());
-  journal_.Amend().dead_letter_batch = logged_batch_ = std::move(dead_letter_batch);
-  journal_.Await(core_.IfAlive(
-      [this](const Status& logged) { logged.ok() ? Send() : Pause(logged.error()); }));
+  const auto on_allocated = [this, next](const Result<int64_t>& id) {
+    if (!id.ok()) return next(id.error());
+    producer_ = {*id, 0, target_.group};
+    next();
+  };
+  core_.host().AllocateProducerId(core_.partition.group(), core_.lifetime().Guard(on_allocated));
 }
 
-void DeadLetterWriter::Send() {
+void DeadLetterWriter::LogBatch(const Next& next) {
+  DeadLetterBatch batch{.target = target_.group,
+                        .producer_id = producer_->id,
+                        .sequence = producer_->sequence,
+                        .date_ms = core_.partition.context().DateMs(),
+                        .copies_records = copies_records_,
+                        .offsets = {}};
+  for (const DeadRecord& dead : records_) batch.offsets.push_back(dead.offset);
+  producer_->sequence += static_cast<int32_t>(records_.size());
+  journal_.Amend().dead_letter_batch = logged_batch_ = std::move(batch);
+  journal_.Await(next);
+}
+
+void DeadLetterWriter::SendBatch(const Next& next) {
   if (!logged_batch_ || core_.applied().dead_letter_batch != logged_batch_) {
-    return Pause({ErrorCode::kTimeout, "the partition commits nothing at present"});
+    return next(Error{ErrorCode::kTimeout, "the partition commits nothing at present"});
   }
   Result<Bytes> batch = BuildDeadLetters(origin(), *logged_batch_, records_);
-  if (!batch.ok()) return Pause(batch.error());
+  if (!batch.ok()) return next(batch.error());
+  const auto on_sent = [this, next](const Status& sent) { next(OnSent(sent)); };
   core_.host().SendDeadLetters(core_.partition.group(), target_.group, *std::move(batch),
-                               core_.IfAlive([this](const Status& sent) { OnSent(sent); }));
+                               core_.lifetime().Guard(on_sent));
 }
 
-void DeadLetterWriter::OnSent(const Status& sent) {
+Status DeadLetterWriter::OnSent(const Status& sent) {
   if (!IsWritten(sent)) {
     if (NeedsNewBatch(sent.error().code)) {
       EndBatch();
       producer_.reset();
     }
-    return Pause(sent.error());
+    return sent;
   }
   for (const DeadRecord& dead : std::exchange(records_, {})) {
     core_.table.Archive({dead.offset, dead.offset + 1});
   }
   EndBatch();
-  failures_ = 0;
-  is_busy_ = false;
+  return {};
 }
 
 void DeadLetterWriter::EndBatch() {
@@ -217,16 +240,10 @@ void DeadLetterWriter::EndBatch() {
   core_.on_change();
 }
 
-void DeadLetterWriter::Pause(const Error& why) {
-  is_busy_ = true;
+void DeadLetterWriter::BackOff(const Error& why) {
   records_.clear();
   last_failure_ = why.message;
-  const int64_t pause_us = kFirstPauseUs << std::min(failures_, kMostPauseDoublings);
-  failures_ = std::min(failures_ + 1, kFailuresUntilStalled);
-  pause_timer_ = core_.executor().After(pause_us, [this] {
-    is_busy_ = false;
-    core_.on_change();
-  });
+  backoff_timer_.Start(backoff_.NextUs(), [this] { core_.on_change(); });
 }
 
 }  // namespace jangada::server::queues

@@ -8,6 +8,10 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
+#include "base/busy_mark.h"
+#include "base/steps.h"
+#include "base/timer.h"
 #include "server/partition/queues/dead_letters.h"
 #include "server/partition/queues/settle_journal.h"
 
@@ -15,9 +19,7 @@ namespace jangada::server::queues {
 
 class DeadLetterWriter {
  public:
-  DeadLetterWriter(QueueCore& core, SettleJournal& journal)
-      : core_(core), journal_(journal), logged_batch_(core.applied().dead_letter_batch) {}
-  ~DeadLetterWriter() { core_.executor().Cancel(pause_timer_); }
+  DeadLetterWriter(QueueCore& core, SettleJournal& journal);
   DeadLetterWriter(const DeadLetterWriter&) = delete;
   DeadLetterWriter& operator=(const DeadLetterWriter&) = delete;
 
@@ -40,29 +42,32 @@ class DeadLetterWriter {
   DeadLetterOrigin origin() const { return {core_.applied().name, core_.partition.where()}; }
   Result<Target> FindTarget() const;
   bool IsBatchOutdated() const;
-  void Begin(const std::vector<int64_t>& offsets);
-  void CopyNext();
-  void OnRead(Result<FetchResult> read);
-  void OnCopied(Result<std::vector<DeadRecord>> copied);
-  void Log();
-  void Send();
-  void OnSent(const Status& sent);
+  void WriteBatch(const std::vector<int64_t>& offsets);
+  // The steps of WriteBatch.
+  Status CollectRecords(const std::vector<int64_t>& offsets);
+  void CopyRecords(const Next& next);
+  void EnsureProducer(const Next& next);
+  void LogBatch(const Next& next);
+  void SendBatch(const Next& next);
+
+  void CopyFrom(Result<FetchResult> read, const Next& next);
+  Status OnSent(const Status& sent);
   void EndBatch();
-  void Pause(const Error& why);
+  void BackOff(const Error& why);
 
   QueueCore& core_;
   SettleJournal& journal_;
   std::optional<DeadLetterBatch> logged_batch_;  // it is in the log, or on its way there
   std::optional<Producer> producer_;             // of this leader
-  bool is_busy_ = false;
+  BusyMark writing_;
   // Of the batch under way.
   Target target_;
   bool copies_records_ = false;
   std::vector<DeadRecord> records_;
   size_t copied_ = 0;  // of `records_`
 
-  Executor::TimerId pause_timer_ = 0;
-  int failures_ = 0;  // in a row
+  Backoff backoff_;
+  Timer backoff_timer_{core_.executor()};
   std::string last_failure_;
 };
 

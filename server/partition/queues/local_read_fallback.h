@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/busy_mark.h"
 #include "server/partition/queues/queue_core.h"
 
 namespace jangada::server::queues {
@@ -18,16 +19,16 @@ class LocalReadFallback {
   void Begin(int64_t offset);
   /// The queue takes no record below it for now.
   int64_t first_offset() const {
-    return is_active_ ? core_.partition.state().local_start_offset() : 0;
+    return active_.is_set() ? core_.partition.state().local_start_offset() : 0;
   }
   /// Why the last try has failed; empty: none has.
   const std::string& stall_reason() const { return stall_reason_; }
 
  private:
-  void Ask(int64_t offset);
+  void ReadFromBucket(int64_t offset, const BusyMark::Hold& hold);
 
   QueueCore& core_;
-  bool is_active_ = false;
+  BusyMark active_;
   std::string stall_reason_;
 };
 

@@ -24,25 +24,17 @@ PartitionQueues::~PartitionQueues() {
   if (counted_runs_ > 0) core_.options().queue_memory->runs -= counted_runs_;
 }
 
-/// A completion that is dropped if the replica has ceased to lead since.
-template <class F>
-auto PartitionQueues::InThisTerm(F function) {
-  return core_.IfAlive([this, term = terms_, function = std::move(function)](auto... args) mutable {
-    if (term == terms_) function(std::move(args)...);
-  });
-}
-
 // ---- events ----
 
 void PartitionQueues::OnLeadershipLost() {
-  ++terms_;
+  term_.Restart();
   changing_.clear();
   is_reconcile_scheduled_ = false;
   std::exchange(leaders_, {}).clear();
 }
 
 void PartitionQueues::OnReplaced(uint64_t id) {
-  if (changing_.erase(id) > 0) core_.executor().Defer(InThisTerm([this] { Follow(); }));
+  if (changing_.erase(id) > 0) core_.executor().Defer(term_.Guard([this] { Follow(); }));
 }
 
 void PartitionQueues::OnLogChanged() {
@@ -107,7 +99,7 @@ void PartitionQueues::Reconcile(bool is_current) {
 void PartitionQueues::ConfirmMetadata() {
   if (std::exchange(is_reconcile_scheduled_, true)) return;
   core_.options().queue_host->AwaitCurrentMetadata(
-      core_.group(), InThisTerm([this](const Status& current) {
+      core_.group(), term_.Guard([this](const Status& current) {
         is_reconcile_scheduled_ = false;
         current.ok() ? Reconcile(true) : ReconcileLater();
       }));
@@ -115,10 +107,10 @@ void PartitionQueues::ConfirmMetadata() {
 
 void PartitionQueues::ReconcileLater() {
   if (std::exchange(is_reconcile_scheduled_, true)) return;
-  core_.executor().After(kOpeningPauseUs, InThisTerm([this] {
-                           is_reconcile_scheduled_ = false;
-                           Follow();
-                         }));
+  core_.executor().After(kOpeningPauseUs, term_.Guard([this] {
+    is_reconcile_scheduled_ = false;
+    Follow();
+  }));
 }
 
 void PartitionQueues::Open(uint64_t id, const Wanted& wanted) {
@@ -129,15 +121,16 @@ void PartitionQueues::Open(uint64_t id, const Wanted& wanted) {
     if (!start.ok() || !Propose(id, OpenQueue{id, name, *start}, ignore).ok()) ReconcileLater();
   };
   FindStart({.timestamp_ms = wanted.start_ms}, wanted.queue->config.read_committed,
-            InThisTerm(open));
+            term_.Guard(open));
 }
 
 void PartitionQueues::FindStart(const QueueOrder& order, bool read_committed,
                                 Callback<Result<int64_t>> done) {
   const int64_t timestamp_ms = order.offset ? kLatestOffset : order.timestamp_ms;
-  auto on_listed = [this, alive = core_.life(), offset = order.offset, timestamp_ms, read_committed,
+  auto on_listed = [this, lifetime = core_.lifetime().watch(), offset = order.offset, timestamp_ms,
+                    read_committed,
                     done = std::move(done)](const Result<ListedOffset>& listed) mutable {
-    if (alive.expired()) return done(PartitionClosed());
+    if (lifetime.has_ended()) return done(PartitionClosed());
     if (!listed.ok()) return done(listed.error());
     const PartitionState& state = core_.state();
     const int64_t end = read_committed ? listed->last_stable_offset : state.high_watermark();

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "server/partition/offset_finder.h"
 #include "server/partition/partition_core.h"
 #include "server/partition/queues/requests.h"
@@ -69,8 +70,6 @@ class PartitionQueues {
   Status Propose(uint64_t id, const PartitionCommand& command, Callback<Result<Proposed>> done);
   /// nullptr: the queue is not open.
   Result<QueueLeader*> Find(const std::string& name) const;
-  template <class F>
-  auto InThisTerm(F function);
 
   const PartitionCore& core_;
   OffsetFinder& finder_;
@@ -81,7 +80,7 @@ class PartitionQueues {
   std::map<std::string, std::unique_ptr<QueueLeader>> leaders_;
   std::set<uint64_t> changing_;  // their start is looked up, or their command is under way
   bool is_reconcile_scheduled_ = false;
-  uint64_t terms_ = 0;  // that have ended
+  Lifetime term_;  // restarts when the replica ceases to lead
 };
 
 }  // namespace jangada::server::queues

@@ -3,9 +3,10 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
+#include <optional>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/cluster/queue_set.h"
 #include "server/partition/partition_core.h"
 #include "server/partition/queues/delivery_table.h"
@@ -52,16 +53,11 @@ class QueueCore {
     return {executor().NowUs(), may_be_right ? own_ms : agreed_ms};
   }
 
-  /// A completion that is dropped if this leader of the queue is gone.
-  template <class F>
-  auto IfAlive(F function) const {
-    return [alive = std::weak_ptr(life_), function = std::move(function)](auto&&... args) mutable {
-      if (!alive.expired()) function(std::forward<decltype(args)>(args)...);
-    };
-  }
-
-  /// Before the first part goes: another part's end may still call a completion of that one.
-  void End() { life_.reset(); }
+  /// Ends when this leader of the queue is destroyed.
+  const Lifetime& lifetime() const { return lifetime_; }
+  /// Called before the leader's parts are destroyed, since the destructor of one part may call a
+  /// completion of another.
+  void EndLifetime() { lifetime_.End(); }
 
   const PartitionCore& partition;
   const ReadLog read;
@@ -72,7 +68,7 @@ class QueueCore {
   DeliveryTable table;
 
  private:
-  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 /// The answer to a call that still waited when its leader of the queue went.

@@ -22,9 +22,7 @@ QueueLeader::QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t 
 }
 
 QueueLeader::~QueueLeader() {
-  core_.End();
-  is_poll_scheduled_ = true;  // never again
-  core_.executor().Cancel(timer_);
+  core_.EndLifetime();
   watchers_.FailAll(QueueMoved());
 }
 
@@ -110,9 +108,10 @@ QueueBacklog QueueLeader::Backlog() {
 // ---- the end of a turn ----
 
 void QueueLeader::SchedulePoll() {
-  if (std::exchange(is_poll_scheduled_, true)) return;
-  core_.executor().Defer(core_.IfAlive([this] {
-    is_poll_scheduled_ = false;
+  // The destructors of the leader's parts may still report changes.
+  if (core_.lifetime().watch().has_ended() || poll_scheduled_.is_set()) return;
+  core_.executor().Defer(core_.lifetime().Guard([this, hold = poll_scheduled_.Set()] {
+    hold.Release();
     if (clean_up_at_us_ == 0) clean_up_at_us_ = core_.executor().NowUs() + kCleanUpAfterUs;
     Poll();
   }));
@@ -179,13 +178,9 @@ void QueueLeader::ArmTimer(int64_t now_us) {
     at_us = std::min(at_us, now_us + std::clamp<int64_t>(left_ms, 0, kPollAgainUs / 1000) * 1000);
   }
   if (!watchers_.empty() && acquirer_.IsFull()) at_us = std::min(at_us, now_us + kPollAgainUs);
-  if (at_us == INT64_MAX || (timer_ != 0 && timer_at_us_ <= at_us)) return;
-  core_.executor().Cancel(timer_);
+  if (at_us == INT64_MAX || (timer_.is_pending() && timer_at_us_ <= at_us)) return;
   timer_at_us_ = at_us;
-  timer_ = core_.executor().After(std::max<int64_t>(at_us - now_us, 1), [this] {
-    timer_ = 0;
-    Poll();
-  });
+  timer_.Start(std::max<int64_t>(at_us - now_us, 1), [this] { Poll(); });
 }
 
 }  // namespace jangada::server::queues

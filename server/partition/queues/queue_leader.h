@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/busy_mark.h"
+#include "base/timer.h"
 #include "server/partition/queues/acquirer.h"
 #include "server/partition/queues/backlog_tracker.h"
 #include "server/partition/queues/dead_letter_writer.h"
@@ -51,8 +53,8 @@ class QueueLeader {
   BacklogTracker backlog_{core_};
   Watchers watchers_;
 
-  bool is_poll_scheduled_ = false;
-  Executor::TimerId timer_ = 0;
+  BusyMark poll_scheduled_;
+  Timer timer_{core_.executor()};
   int64_t timer_at_us_ = 0;
   size_t next_wakes_ = 1;
   int64_t wake_more_at_us_ = 0;  // 0: no woken worker is awaited

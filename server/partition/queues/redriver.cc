@@ -45,26 +45,27 @@ void Redriver::Walk() {
     }
     if (dead.first >= clean_point) {
       Reopen(dead, /*are_gone=*/false);
-    } else if (!Check(dead)) {
+    } else if (!ReopenCompacted(dead)) {
       return;
     }
   }
-  core_.executor().Post(core_.IfAlive([this] { Walk(); }));
+  ResumeLater(/*can_continue=*/true);
 }
 
-bool Redriver::Check(OffsetRange offsets) {
-  const auto on_ended = [this](bool has_succeeded) {
-    core_.executor().Post(
-        core_.IfAlive([this, has_succeeded] { has_succeeded ? Walk() : Finish(); }));
-  };
+void Redriver::ResumeLater(bool can_continue) {
+  core_.executor().Post(
+      core_.lifetime().Guard([this, can_continue] { can_continue ? Walk() : Finish(); }));
+}
+
+bool Redriver::ReopenCompacted(OffsetRange offsets) {
   const std::optional<BatchWindow::Extent> extent = window_.Find(offsets.first);
   if (!extent) {
-    core_.read(
-        {.offset = offsets.first, .max_bytes = kRedriveReadBytes},
-        core_.IfAlive([this, on_ended, first = offsets.first](const Result<FetchResult>& read) {
-          if (read.ok()) window_.Fill(*read, first);
-          on_ended(read.ok() && window_.Find(first));
-        }));
+    const auto on_read = [this, first = offsets.first](const Result<FetchResult>& read) {
+      if (read.ok()) window_.Fill(*read, first);
+      ResumeLater(read.ok() && window_.Find(first));
+    };
+    core_.read({.offset = offsets.first, .max_bytes = kRedriveReadBytes},
+               core_.lifetime().Guard(on_read));
     return false;
   }
   offsets = offsets.Within(extent->offsets);
@@ -75,13 +76,14 @@ bool Redriver::Check(OffsetRange offsets) {
     const OffsetRange filled = unpacked->Filled(offsets);
     Reopen(filled.empty() ? unpacked->Hole(offsets) : filled, /*are_gone=*/filled.empty());
   } else {
+    const auto on_unpacked = [this, batch](Result<UnpackedBatch> result) {
+      if (result.ok()) batch->unpacked = *std::move(result);
+      ResumeLater(batch->unpacked.has_value());
+    };
     RunAside(
         core_.partition.options().workers, core_.caller_key, core_.executor(),
         [stored = batch->stored] { return UnpackedBatch::Of(stored); },
-        core_.IfAlive([on_ended, batch](Result<UnpackedBatch> result) {
-          if (result.ok()) batch->unpacked = *std::move(result);
-          on_ended(batch->unpacked.has_value());
-        }));
+        core_.lifetime().Guard(on_unpacked));
     return false;
   }
   return true;
@@ -107,7 +109,8 @@ void Redriver::Finish() {
     outcome_.still_dead += run.offsets.size();
   }
   journal_.Amend();  // so that the answer waits for all that was reopened before
-  journal_.Await([outcome = std::move(outcome_), rest = core_.IfAlive([this] { is_busy_ = false; }),
+  journal_.Await([outcome = std::move(outcome_),
+                  rest = core_.lifetime().Guard([this] { is_busy_ = false; }),
                   done = std::exchange(done_, {})](const Status& logged) mutable {
     if (!logged.ok()) return done(logged.error());
     rest();

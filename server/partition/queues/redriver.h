@@ -24,8 +24,10 @@ class Redriver {
   /// The first dead offsets that it has not come by; empty: there are none.
   OffsetRange NextDead() const;
   void Walk();
+  /// In a later turn, continues the walk or finishes the redrive.
+  void ResumeLater(bool can_continue);
   /// For offsets that compaction may have touched. False: it waits, and walks on by itself.
-  bool Check(OffsetRange offsets);
+  bool ReopenCompacted(OffsetRange offsets);
   void Reopen(OffsetRange offsets, bool are_gone);
   void Finish();
 

@@ -13,7 +13,6 @@ constexpr int kRefusalsUntilTimeout = 500;
 }  // namespace
 
 SettleJournal::~SettleJournal() {
-  core_.executor().Cancel(retry_timer_);
   for (Callback<Status>& done : std::exchange(waiting_, {})) done(QueueMoved());
 }
 
@@ -30,7 +29,7 @@ void SettleJournal::Write() {
   for (const Change& change : core_.table.TakeChanges()) next_.changes.push_back(change);
   is_amended_ = true;
   const auto waiting = std::make_shared<std::vector<Callback<Status>>>();
-  auto on_ended = core_.IfAlive([this] {
+  auto on_ended = core_.lifetime().Guard([this] {
     --under_way_;
     if (has_unwritten_changes()) core_.on_change();
   });
@@ -50,10 +49,7 @@ void SettleJournal::Write() {
 }
 
 void SettleJournal::OnRefused() {
-  retry_timer_ = core_.executor().After(kRefusalPauseUs, [this] {
-    retry_timer_ = 0;
-    core_.on_change();
-  });
+  retry_timer_.Start(kRefusalPauseUs, [this] { core_.on_change(); });
   if (++refusals_ % kRefusalsUntilTimeout != 0) return;
   for (Callback<Status>& done : std::exchange(waiting_, {})) {
     done(Error{ErrorCode::kTimeout, "the partition takes no acknowledgements at present"});

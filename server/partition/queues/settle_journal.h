@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/timer.h"
 #include "server/partition/queues/queue_core.h"
 
 namespace jangada::server::queues {
@@ -27,7 +28,7 @@ class SettleJournal {
   /// At the end of a turn.
   void Write();
   /// The replica takes no commands at present, as while it hands over.
-  bool is_refused() const { return retry_timer_ != 0; }
+  bool is_refused() const { return retry_timer_.is_pending(); }
 
  private:
   bool has_unwritten_changes() const { return is_amended_ || core_.table.has_changes(); }
@@ -39,7 +40,7 @@ class SettleJournal {
   std::vector<Callback<Status>> waiting_;  // for `next_`
   int under_way_ = 0;
   int refusals_ = 0;  // in a row
-  Executor::TimerId retry_timer_ = 0;
+  Timer retry_timer_{core_.executor()};
 };
 
 }  // namespace jangada::server::queues
