@@ -30,7 +30,7 @@ class HeldDeliveries {
   void Put(const RecordId& id, const Held& held) { held_[id] = held; }
   void Erase(const RecordId& id) { held_.erase(id); }
 
-  /// Those for which `moment` is `limit` or earlier, ascending.
+  /// The records whose `time` is `limit` or earlier, ascending.
   std::vector<RecordId> OlderThan(TimePoint Held::* time, TimePoint limit) const;
 
  private:

@@ -24,7 +24,7 @@ Result<QueueWorkerRef> WorkerOf(const Request& request) {
       request.queue(), request.worker_id(), {request.topic(), request.partition()}};
 }
 
-/// The partition keeps a wait that was given up for a while, but the call must end at once.
+/// The partition removes a cancelled wait only later, but the call must end at once.
 void WatchFor(UnaryCall* call, QueueWorkerRef worker, int64_t wait_us,
               v1::AcquireResponse* response) {
   ServiceContext& shared = call->shared();

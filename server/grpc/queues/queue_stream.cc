@@ -18,9 +18,9 @@ namespace jangada::server::grpc_api {
 namespace {
 
 constexpr int64_t kWorkerTickUs = 250'000;
-/// So often a silent node shows that it is alive, and the caller's rights are checked again.
+/// At this interval an idle stream sends a keepalive, and the caller's rights are checked again.
 constexpr int kTicksBetweenKeepalives = 4;
-/// An ending stream waits so long at most for the answers to its settlements.
+/// An ending stream waits at most this long for the answers to its settlements.
 constexpr int64_t kLastAnswersUs = kDefaultCallUs;
 constexpr int64_t kLastAnswersOfStopUs = 1'000'000;
 
@@ -79,9 +79,9 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   bool is_reading_ = false;  // or parsing
   bool is_writing_ = false;
   bool is_half_closed_ = false;
-  bool has_written_ = true;  // since the last sign of life
+  bool has_written_ = true;  // since the last keepalive interval began
   bool is_keepalive_due_ = false;
-  bool is_disconnected_ = false;  // nobody hears us any more
+  bool is_disconnected_ = false;  // the client can no longer receive
   std::optional<grpc::Status> ending_;
   TimePoint end_by_;
   bool is_finished_ = false;
@@ -126,8 +126,8 @@ void QueueStreamCall::Post(Callback<> task) {
 
 // ---- reading ----
 
-/// A half-close cannot be told from a broken connection here, but gRPC cancels the latter call, and
-/// only the former one can still be written to.
+/// A half-close looks like a broken connection here. But gRPC cancels a broken call, and a write
+/// succeeds only after a half-close, so a keepalive tells them apart.
 void QueueStreamCall::OnReadDone(bool ok) {
   const TurnClock::GrpcTurn turn;
   Post([this, ok] {

@@ -16,7 +16,8 @@ namespace {
 constexpr int64_t kDefaultWorkMs = 300'000;
 constexpr int64_t kLongestWorkMs = 86'400'000;
 constexpr int64_t kLongestRenewalUs = 10'000'000;
-/// A last delivery waits so long for its worker to finish all else. Then another may take it.
+/// A last delivery waits this long for its worker to settle all other records. Then another worker
+/// may acquire it.
 constexpr int64_t kLongestWaitAloneUs = 2'000'000;
 
 RecordId IdOf(const v1::Settlement& one) { return {{one.topic(), one.partition()}, one.offset()}; }
@@ -61,7 +62,7 @@ QueueWorker::QueueWorker(WorkerContext& context)
         OnDeliveries(std::move(delivery_batch));
       }) {}
 
-// ---- what the client says ----
+// ---- the client's requests ----
 
 Status QueueWorker::HandleRequest(const v1::ReceiveRequest& request) {
   if (request.has_subscribe() != context_.queue.empty()) {
@@ -134,7 +135,7 @@ void QueueWorker::Heartbeat() {
       context_.OnStrand<QueueAssignment>([this](const auto& got) { OnAssignment(got); }));
 }
 
-/// A worker that has its partitions goes on with them while the coordinator is away.
+/// A worker that has an assignment keeps it while the coordinator is unreachable.
 void QueueWorker::OnAssignment(const QueueAssignment& assignment) {
   if (is_leaving_) return;
   if (assignment.error != GroupError::kNone) {

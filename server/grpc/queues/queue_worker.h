@@ -1,6 +1,6 @@
-// QueueWorker: acts for one client of Queue.Receive. It stays listed at the queue's coordinator,
-// keeps the client supplied with records, renews their locks, and carries its settlements to the
-// partitions' leaders. On the stream's strand.
+// QueueWorker: acts for one client of Queue.Receive. It sends heartbeats to the queue's
+// coordinator, acquires records for the client, renews their locks, and forwards its settlements to
+// the partitions' leaders. On the stream's strand.
 #pragma once
 
 #include <optional>
@@ -17,7 +17,7 @@ class QueueWorker {
  public:
   static constexpr int32_t kMaxInFlight = 10'000;
 
-  /// `line` outlives the worker.
+  /// `context` outlives the worker.
   explicit QueueWorker(WorkerContext& context);
 
   /// An error ends the stream.
@@ -57,13 +57,13 @@ class QueueWorker {
   WorkerContext& context_;
   RecordFeed feed_;
   HeldDeliveries held_;
-  /// No longer held. They keep their room until the client settles them: it may hang.
+  /// Records that were not settled in time. They count against max_in_flight until the client
+  /// settles them, since the client may hang.
   std::set<RecordId> overdue_;
-  /// A held record in its last delivery. It may kill its worker, or have failed beside one that
-  /// did, so the client has no other beside it.
+  /// A held record in its last delivery. It may crash its worker, or may have failed only because
+  /// another record did, so the client gets no other record at the same time.
   std::optional<RecordId> last_delivery_;
-  std::optional<RecordFeed::DeliveryBatch>
-      withheld_;  // that record, until the client has nothing else
+  std::optional<RecordFeed::DeliveryBatch> withheld_;  // until the client holds no other
   QueueHeartbeat heartbeat_;
   int32_t max_in_flight_ = 1;
   int64_t max_work_us_ = 0;

@@ -1,6 +1,6 @@
-// RecordFeed: gets records for one worker from its partitions. It takes from one partition at a
-// time, so it never locks more than the worker has room for, and it watches those that are empty.
-// On the stream's strand.
+// RecordFeed: acquires records for one worker from its partitions. It asks one partition at a time,
+// so it never acquires more than the worker has room for, and it watches the partitions that are
+// empty. On the stream's strand.
 #pragma once
 
 #include <deque>
@@ -18,17 +18,18 @@ class RecordFeed {
  public:
   struct DeliveryBatch {
     google::protobuf::RepeatedPtrField<v1::ReceiveResponse::Delivery> deliveries = {};
-    std::vector<RecordId> unreadable = {};  // locked, but no plain record can hold them
+    std::vector<RecordId> unreadable = {};  // acquired, but not convertible to v1::Record
     bool is_suspect = false;
     size_t bytes = 0;
   };
 
-  /// `line` outlives the feed.
+  /// `context` outlives the feed.
   RecordFeed(WorkerContext& context, std::function<void(DeliveryBatch)> on_deliveries)
       : context_(context), on_deliveries_(std::move(on_deliveries)) {}
 
   void Assign(const std::vector<AssignedPartitions>& assignment);
-  /// Asks for up to so many records, unless it is busy, over its quota, or knows of none.
+  /// Acquires up to `room` records, unless a request is under way, the quota is used up, or no
+  /// partition has records.
   void Acquire(int32_t room);
   /// Partitions that have failed are tried again.
   void OnTick();
@@ -45,7 +46,7 @@ class RecordFeed {
   WorkerContext& context_;
   const std::function<void(DeliveryBatch)> on_deliveries_;
   std::map<TopicPartition, State> partitions_;
-  std::deque<TopicPartition> ready_partitions_;  // those that have records, and some that had
+  std::deque<TopicPartition> ready_partitions_;  // round robin; may hold stale entries
   BusyMark acquiring_;                           // or pausing for the quota
 };
 

@@ -37,7 +37,7 @@ struct WorkerContext {
   const QuotaPacer pacer{shared, admission, scope, quotas::Direction::kFetch};
   std::string queue;
   std::string worker_id;
-  /// What is to be said next, and the room that its records take.
+  /// The next response, and the share of the memory budget that its records take.
   v1::ReceiveResponse outbox;
   AnswerBudget::Share outbox_share;
 };

@@ -12,7 +12,8 @@ bool AcquiredRecordsBuilder::IsWorthSlicing(const KeptBatch& batch, int64_t reco
   return 4 * records < batch.records && batch.stored.bytes.size() > kSmallBatchBytes;
 }
 
-/// A batch that was read again meanwhile is the same but for compaction, so its first copy serves.
+/// If the batch was read again meanwhile, only compaction can have changed it, so the first copy is
+/// used.
 size_t AcquiredRecordsBuilder::BytesOf(const Part* part, const KeptBatch& batch, OffsetRange more) {
   const KeptBatch& kept = part == nullptr ? batch : *part->batch;
   const size_t whole = kept.stored.bytes.size();

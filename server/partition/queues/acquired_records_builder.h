@@ -1,5 +1,5 @@
-// AcquiredRecordsBuilder: gathers the records that one worker gets in one answer. A batch goes
-// whole, as it is stored, unless the worker gets less than a quarter of it. Pure.
+// AcquiredRecordsBuilder: gathers the records that one worker acquires in one response. A batch is
+// sent as it is stored, unless the worker gets less than a quarter of it. Pure.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,8 @@ class AcquiredRecordsBuilder {
   static bool IsWorthSlicing(const KeptBatch& batch, int64_t records);
 
   int64_t records() const { return records_; }
-  /// An answer has one copy of each batch, and an excerpt cannot stand for another.
+  /// A response holds one copy of each batch, so a partial copy cannot be combined with another
+  /// copy.
   bool MayAdd(const KeptBatch& batch) const;
   /// The size of the answer if these records are added.
   size_t BytesWith(const KeptBatch& batch, OffsetRange offsets) const;

@@ -12,7 +12,8 @@ constexpr int64_t kBucketWaitUs = 300'000;
 constexpr int kMostReadsOfCall = 64;
 constexpr int kStepsOfTurn = 2'000;
 constexpr int32_t kMostRecordsUnpackedOnShard = 20'000;
-/// The last attempts are made singly, so that a record that kills its worker takes no other along.
+/// In its last attempts a record is delivered alone, so that a record that crashes its worker does
+/// not use up the attempts of others.
 constexpr int kSingleAttempts = 2;
 
 }  // namespace
@@ -47,8 +48,9 @@ int64_t Acquirer::LocksLeft() const {
              : core_.config.max_locks - core_.table.records(RecordState::kAcquired);
 }
 
-/// A long run falls apart as its records fail with different delays. So at the limit the pieces go
-/// first, and the run itself waits while they are delayed.
+/// A long run splits into many when its records fail with different delays. At the limit of runs,
+/// the runs with the most deliveries therefore go first, and a long run waits while too many are
+/// delayed.
 std::optional<Acquirer::Candidate> Acquirer::Choose() const {
   const DeliveryTable& table = core_.table;
   const OffsetRange visible{0, core_.end_offset()};

@@ -1,6 +1,7 @@
-// Acquirer: hands a queue's records to the workers that ask, one worker after the other. Records
-// that wait for another attempt go before new ones. It never waits for records, only for the disk,
-// briefly for the bucket, and for the unpacking of a batch. On the partition's shard.
+// Acquirer: serves the workers' requests to acquire records, one request at a time. Records that
+// are available for another attempt go before new ones. A request never waits for records to
+// arrive. It waits only for the disk, briefly for the bucket, and for a batch to be unpacked. On
+// the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +19,8 @@ namespace jangada::server::queues {
 
 class Acquirer {
  public:
-  /// Unfinished runs of one queue, and of all queues of a partition. Beyond them no new records are
-  /// taken, except by a queue that has less than kGuaranteedRuns.
+  /// Limits on the unfinished runs of one queue, and of all queues of a partition. At a limit no
+  /// new records are acquired, except by a queue that has fewer than kGuaranteedRuns.
   static constexpr size_t kMaxRuns = 100'000;
   static constexpr size_t kMaxRunsOfPartition = 200'000;
   static constexpr size_t kGuaranteedRuns = 500;
@@ -30,11 +31,11 @@ class Acquirer {
   Acquirer& operator=(const Acquirer&) = delete;
 
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
-  /// Whether a worker that asked now would get records, or pass some that are none.
+  /// Whether a request would now acquire records, or skip offsets that hold none.
   bool HasWork() const { return LocksLeft() > 0 && Choose().has_value(); }
   bool is_idle() const { return calls_.empty(); }
   bool IsFull() const;
-  /// Why the last read failed for good; empty: it did not.
+  /// The error of the last read if it met damaged data; otherwise empty.
   const std::string& damage() const { return damage_; }
   const LocalReadFallback& fallback() const { return fallback_; }
   bool keeps_batches() const {
@@ -64,7 +65,7 @@ class Acquirer {
   int64_t LocksLeft() const;
   std::optional<Candidate> Choose() const;
   bool IsSuspect(const Candidate& candidate) const;
-  /// False: the call has all that it gets.
+  /// Takes one step for the call. Returns false if the call is ready to be answered.
   bool Step(Call& call);
   bool TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candidate, Call& call);
   void Read(const Candidate& candidate);
@@ -75,10 +76,10 @@ class Acquirer {
   std::deque<Call> calls_;
   BatchWindow fresh_{core_.memory()};
   BatchWindow retried_{core_.memory()};
-  DueRecordCache due_records_{core_.memory()};  // of the batches that `retried_` has held
+  DueRecordCache due_records_{core_.memory()};  // copied from batches that `retried_` held
   LocalReadFallback fallback_{core_};
   bool is_serving_ = false;
-  BusyMark waiting_;  // for a read, for the workers, or for the next turn
+  BusyMark waiting_;  // for a read, for the thread pool, or for the next turn
   std::string damage_;
 };
 

@@ -1,6 +1,6 @@
-// BacklogTracker: what an operator is told of a queue's history under this leader: the age of its
-// oldest record, when it last made progress, and when it last lost records. On the partition's
-// shard.
+// BacklogTracker: computes the backlog that operators see. It tracks the age of the queue's oldest
+// record, when the queue last made progress under this leader, and when it last lost records. On
+// the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +19,9 @@ class BacklogTracker {
   void OnProgress() { progress_us_ = core_.executor().NowUs(); }
   /// After each turn in which the queue changed.
   void Update();
-  /// Reads the date of the oldest record, if that is another than at the last call.
+  /// Reads the timestamp of the oldest record, if that record has changed since the last call.
   void ReadOldestTimestamp();
-  /// All but the hindrance.
+  /// Sets every field except the stall reason.
   QueueBacklog Backlog() const;
 
  private:

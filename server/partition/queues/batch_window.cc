@@ -15,7 +15,7 @@ void BatchWindow::Fill(FetchResult fetched, int64_t offset) {
   size_t bytes = 0;
   for (FetchedBatch& batch : fetched.batches) {
     const Result<storage::BatchHeader> header = storage::ReadBatchHeader(batch.bytes.view());
-    if (!header.ok() || header->record_count == 0) continue;  // it stands for lost records
+    if (!header.ok() || header->record_count == 0) continue;  // a placeholder for lost records
     const OffsetRange offsets{batch.base_offset, batch.base_offset + header->last_offset_delta + 1};
     covered_.first = std::min(covered_.first, offsets.first);
     bytes += batch.bytes.size();

@@ -1,6 +1,6 @@
-// BatchWindow: the batches of one read of the log, kept while a queue hands their records out. It
-// also knows which offsets of that stretch hold nothing that the queue may see: markers, aborted
-// records, and what compaction removed. On the partition's shard.
+// BatchWindow: the batches of one read of the log, kept while a queue delivers their records. It
+// also knows which offsets of that read hold no record for the queue: transaction markers, aborted
+// records, and records that compaction removed. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ struct KeptBatch {
   OffsetRange offsets;
   int32_t records = 0;
   bool is_compressed = false;
-  bool is_partial = false;  // it lacks records that the log has
+  bool is_partial = false;  // a copy with only some of the stored batch's records
   std::optional<UnpackedBatch> unpacked = {};
 
   bool has_holes() const { return records != offsets.size(); }
@@ -40,9 +40,9 @@ class BatchWindow {
   /// Replaces what it holds by the answer to a read from `offset` on.
   void Fill(FetchResult fetched, int64_t offset);
   void Clear();
-  /// From `offset` on; nullopt: the offset lies outside the window.
+  /// The extent that begins at `offset`; nullopt if the offset lies outside the window.
   std::optional<Extent> Find(int64_t offset) const;
-  /// One of its batches was unpacked.
+  /// Accounts for the memory of a batch that was unpacked.
   void Count(size_t bytes);
   bool empty() const { return covered_.empty(); }
   const std::vector<std::shared_ptr<KeptBatch>>& batches() const { return batches_; }

@@ -12,13 +12,14 @@
 
 namespace jangada::server::queues {
 
-/// Why a record is condemned to a dead letter. Never renumber.
+/// Why a record goes to the dead-letter topic. Never renumber.
 enum class DeadLetterReason : uint8_t { kNone = 0, kRejected = 1, kDeliveryLimitReached = 2 };
 
 /// A record that is not finished. Whether a worker holds it is known only to the leader.
 struct Unfinished {
-  int32_t delivery_count = 0;  // that have failed
-  /// Since 1970; 0: now. Up to a year: a delay that begins once a leader knows the date.
+  int32_t delivery_count = 0;  // of the deliveries that have failed
+  /// Milliseconds since 1970; 0 means due now. A value of up to a year is a delay instead, which
+  /// begins once a leader knows the date.
   int64_t due_ms = 0;
   DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
   static void Fields(auto& m, auto& v) {
@@ -32,8 +33,8 @@ struct Change {
   enum class Kind : uint8_t {
     kAccept = 0,
     kSkip = 1,     // they hold no record that the queue may see
-    kArchive = 2,  // finished as dead
-    kPut = 3,      // `unfinished` from now on, also if they were dead
+    kArchive = 2,  // the records are dead, and can be redriven
+    kPut = 3,      // the records get the state `unfinished`, even if they were dead
   };
   Kind kind = Kind::kAccept;
   OffsetRange offsets;
@@ -45,15 +46,15 @@ struct Change {
   friend bool operator==(const Change&, const Change&) = default;
 };
 
-/// One batch of dead letters. It is fixed before it is sent, so that a new leader sends the same,
-/// and the target drops the repetition.
+/// One batch of dead letters. It is logged before it is sent, so that a new leader sends the same
+/// batch and the target drops the duplicate.
 struct DeadLetterBatch {
   GroupId target;
   int64_t producer_id = 0;
   int32_t sequence = 0;
   int64_t date_ms = 0;
   bool copies_records = false;
-  std::vector<int64_t> offsets;  // ascending; all are condemned
+  std::vector<int64_t> offsets;  // ascending; all have a dead-letter reason
   static void Fields(auto& m, auto& v) {
     v(m.target), v(m.producer_id), v(m.sequence), v(m.date_ms), v(m.copies_records), v(m.offsets);
   }
@@ -75,14 +76,15 @@ struct CloseQueue {
   friend bool operator==(const CloseQueue&, const CloseQueue&) = default;
 };
 
-/// All that a queue's members have settled in one turn. Its fields take effect in their order.
+/// The settlements of a queue's members that one command logs. Its fields take effect in their
+/// order.
 struct SettleQueue {
   uint64_t id = 0;
-  int64_t next = 0;  // offsets below it that were not seen before are unfinished now
+  int64_t next = 0;  // offsets below it that were never acquired become unfinished
   std::vector<Change> changes = {};
   bool ends_dead_letter_batch = false;
   std::optional<DeadLetterBatch> dead_letter_batch = {};
-  bool forgets_gone = false;  // a redrive has named the dead records that are gone
+  bool forgets_gone = false;  // a redrive has reported the dead records that are gone
   static void Fields(auto& m, auto& v) {
     v(m.id), v(m.next), v(m.changes), v(m.ends_dead_letter_batch), v(m.dead_letter_batch),
         v(m.forgets_gone);

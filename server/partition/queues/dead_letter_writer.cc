@@ -9,14 +9,14 @@ namespace jangada::server::queues {
 namespace {
 
 constexpr size_t kMostLetters = 1'000;
-/// They travel beside the votes, so only a single letter may be larger.
+/// A batch shares its connection with Raft's votes, so only a single dead letter may be larger.
 constexpr size_t kMostLettersBytes = 256 << 10;
 constexpr int32_t kLastSequence = 1 << 30;
 constexpr int64_t kFirstPauseUs = 20'000;
 constexpr int64_t kLongestPauseUs = 1'280'000;
 constexpr int kFailuresUntilStalled = 8;
 
-/// No other batch ever has these sequence numbers, so a target that knows them has this one.
+/// No other batch ever uses these sequence numbers, so a target that has seen them has this batch.
 bool IsWritten(const Status& sent) {
   if (sent.ok()) return true;
   const ErrorCode code = sent.error().code;
@@ -69,7 +69,8 @@ Result<DeadLetterWriter::Target> DeadLetterWriter::FindTarget() const {
                 MaxBatchBytesOf(topic.get())};
 }
 
-/// Its target is deleted, or fails and is no longer the queue's.
+/// True if the batch's target topic is deleted, or keeps failing and is no longer the queue's
+/// dead-letter topic.
 bool DeadLetterWriter::IsBatchOutdated() const {
   const ClusterMetadataPtr metadata = core_.host().metadata();
   if (!logged_batch_ || logged_batch_->target.value() >= metadata->next_group) return false;
@@ -131,7 +132,7 @@ Status DeadLetterWriter::CollectRecords(const std::vector<int64_t>& offsets) {
   return Error{ErrorCode::kDataCorrupt, "an operator has given up a command of the queue"};
 }
 
-/// A new dispatch ends where its batch is full. One from the log has all its records.
+/// A new batch is cut off where it is full. A batch that is already logged keeps all its records.
 void DeadLetterWriter::CopyRecords(const Next& next) {
   const int64_t log_start_offset = core_.partition.state().log_start_offset();
   for (; copied_ < records_.size(); ++copied_) {

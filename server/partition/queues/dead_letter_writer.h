@@ -1,6 +1,7 @@
-// DeadLetterWriter: writes the dead letters of a queue's condemned records, one batch at a time. It
+// DeadLetterWriter: writes the dead letters of a queue's archiving records, one batch at a time. It
 // copies the records, logs the DeadLetterBatch, sends it until the target has it, and only then
-// buries them. While the target is unavailable they wait. On the partition's shard.
+// archives the records. While the target is unavailable, the records wait. On the partition's
+// shard.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +26,7 @@ class DeadLetterWriter {
 
   /// Begins the next batch, unless one is under way.
   void Poll();
-  /// Why letters have been waiting for a while; empty: they have not.
+  /// The last error, once several writes in a row have failed; otherwise empty.
   std::string stall_reason() const;
 
  private:
@@ -57,7 +58,7 @@ class DeadLetterWriter {
 
   QueueCore& core_;
   SettleJournal& journal_;
-  std::optional<DeadLetterBatch> logged_batch_;  // it is in the log, or on its way there
+  std::optional<DeadLetterBatch> logged_batch_;  // committed, or about to be
   std::optional<Producer> producer_;             // of this leader
   BusyMark writing_;
   // Of the batch under way.

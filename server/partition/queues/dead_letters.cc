@@ -8,7 +8,7 @@
 namespace jangada::server::queues {
 namespace {
 
-/// The names of the headers, their numbers and the cause, and the head of a batch.
+/// Room for the headers that are added, and for the header of the batch.
 constexpr size_t kLetterOverheadBytes = 512;
 /// A record that fits its target only compressed is compressed once more on the shard.
 constexpr size_t kMostCompressedLetterBytes = 16 << 20;

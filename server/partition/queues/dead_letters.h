@@ -1,4 +1,5 @@
-// Dead letters (KIP-1191): what a queue writes of its dead records. Plain functions; any thread.
+// Dead letters (KIP-1191): the records that a queue writes to its dead-letter topic. Plain
+// functions; any thread.
 #pragma once
 
 #include <cstddef>
@@ -27,12 +28,12 @@ struct DeadLetterOrigin {
   TopicPartition source;
 };
 
-/// At least what the letter takes in a batch.
+/// An upper bound on the size of the dead letter in a batch.
 size_t DeadLetterBytes(const DeadLetterOrigin& origin, const DeadRecord& dead);
 
-/// Gives the first of `wanted` their records from `batch`, until `most_bytes` are copied, and
-/// answers them. A record of more than `most_record_bytes`, also compressed, is kTooLarge. It costs
-/// as much as the batch expands to.
+/// Copies records from `batch` into the first entries of `wanted`, until `most_bytes` are copied,
+/// and returns those entries. A record that exceeds `most_record_bytes` even when compressed is
+/// marked kTooLarge. The cost grows with the uncompressed size of the batch.
 Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
                                                 std::vector<DeadRecord> wanted,
                                                 size_t most_record_bytes, size_t most_bytes);

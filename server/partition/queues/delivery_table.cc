@@ -5,9 +5,9 @@
 namespace jangada::server::queues {
 namespace {
 
-/// So many runs fall due in one turn, which keeps it short.
+/// At most this many runs become available in one turn, which keeps the turn short.
 constexpr int kMostDueRunsOfTurn = 2'000;
-/// A lower due date is a delay that still lacks its beginning.
+/// A due date below this is a delay that has not begun yet, because the date was unknown.
 constexpr int64_t kFirstDateMs = kMaxQueueDelayMs + 2;
 
 std::pair<int64_t, int64_t> OrderOf(OffsetRange range,
@@ -37,7 +37,7 @@ DeliveryTable::DeliveryTable(const QueueState& state, int64_t log_start_offset,
   next_ = std::max(next_, log_start_offset);
 }
 
-// ---- what can be seen ----
+// ---- queries ----
 
 const DeliveryTable::Run* DeliveryTable::First(RecordState state) const {
   const auto& order = Of(state).order;
@@ -82,7 +82,7 @@ std::vector<int64_t> DeliveryTable::ArchivingOffsets(size_t most) const {
   return offsets;
 }
 
-// ---- handing out ----
+// ---- acquiring ----
 
 void DeliveryTable::Lock(OffsetRange offsets, int32_t delivery_count, const std::string& member,
                          int64_t now_us) {
@@ -115,7 +115,7 @@ void DeliveryTable::MakeDueAvailable(int64_t date_ms, ClockReading now) {
   }
 }
 
-// ---- taking back ----
+// ---- acknowledging and releasing ----
 
 void DeliveryTable::Acknowledge(const std::string& member, const Acknowledgement& acknowledgement,
                                 ClockReading now, std::vector<OffsetRange>* not_held) {

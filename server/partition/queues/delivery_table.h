@@ -1,8 +1,8 @@
-// DeliveryTable: one queue in one partition as its leader sees it: the applied state, all that the
-// leader has decided since, and who holds which records. The leader's commands commit in their
-// order or it ceases to lead, so it never has to take a decision back. Each decision that must last
-// leaves a Change for the log. Locks do not, so a new leader offers everything unfinished again.
-// Pure.
+// DeliveryTable: the state of each record of one queue in one partition, as its leader sees it: the
+// applied state, all that the leader has decided since, and which member has acquired which
+// records. The leader's commands commit in their order or it ceases to lead, so it never has to
+// take a decision back. Each decision that must last leaves a Change for the log. Acquisition locks
+// leave none, so a new leader delivers all unfinished records again. Pure.
 #pragma once
 
 #include <array>
@@ -30,13 +30,13 @@ class DeliveryTable {
  public:
   struct InFlightState {
     RecordState state = RecordState::kAvailable;
-    int32_t delivery_count = 0;  // that have failed
-    int64_t until = 0;           // the date of a delayed record, the ClockReading::us of a lock
+    int32_t delivery_count = 0;  // of the deliveries that have failed
+    int64_t until = 0;           // the due date (ms), or when the lock expires (us)
     DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
     std::string member = {};  // that holds the lock
     friend bool operator==(const InFlightState&, const InFlightState&) = default;
   };
-  /// The runs of each phase, by the order in which they are taken and by their first offsets.
+  /// The runs in each state, sorted by the order in which they are taken, then by first offset.
   struct Index {
     struct OfState {
       std::set<std::pair<int64_t, int64_t>> order;
@@ -51,7 +51,7 @@ class DeliveryTable {
   /// `config` outlives the table, and may change.
   DeliveryTable(const QueueState& state, int64_t log_start_offset, const QueueConfig& config);
 
-  /// The first offset that no worker has come by.
+  /// The first offset that was never acquired.
   int64_t next() const { return next_; }
   size_t runs() const { return runs_.size(); }
   size_t runs(RecordState state) const { return Of(state).order.size(); }
@@ -59,17 +59,17 @@ class DeliveryTable {
   /// The run with the fewest deliveries, the earliest date or lock, or the lowest offset.
   const Run* First(RecordState state) const;
   const Run* Last(RecordState state) const;
-  /// Of the ready runs that begin at `offset` or later.
+  /// The first of the available runs that begin at `offset` or later.
   const Run* FirstAvailableFrom(int64_t offset) const;
   /// The first offset that is not finished.
   int64_t start_offset() const;
-  /// The first that is ready, locked or new. It looks at all runs.
+  /// The first offset that is available, acquired or new. It visits all such runs.
   int64_t OldestDue() const;
   std::vector<Run> Within(OffsetRange range) const { return runs_.Within(range); }
-  /// The first offsets that are condemned.
+  /// Up to `most` of the lowest offsets that wait for their dead letters.
   std::vector<int64_t> ArchivingOffsets(size_t most) const;
 
-  // REQUIRES of these three: the offsets are one ready run's, or begin at next().
+  // REQUIRES, for these three: the offsets lie in one available run, or begin at next().
   void Lock(OffsetRange offsets, int32_t delivery_count, const std::string& member, int64_t now_us);
   void Delay(OffsetRange offsets, int64_t due_ms);
   void Skip(OffsetRange offsets);
@@ -79,14 +79,14 @@ class DeliveryTable {
                    ClockReading now, std::vector<OffsetRange>* not_held);
   void ReleaseAllOf(const std::string& member, ClockReading now);
   void ExpireLocks(ClockReading now);
-  /// Without counting a delivery.
+  /// Makes all acquired records available again, without counting a delivery.
   void UnlockAll();
   /// Records that wait for the dates in their headers are due now.
   void IgnoreDueDates();
-  /// Makes the first delayed runs ready that are due by `date_ms`, and dates those that were
-  /// delayed while no date was known. REQUIRES: one is known now.
+  /// Makes a limited number of the runs that are due by `date_ms` available. Runs that were delayed
+  /// while the date was unknown get their due date. REQUIRES: the date is known now.
   void MakeDueAvailable(int64_t date_ms, ClockReading now);
-  /// REQUIRES: they are condemned.
+  /// REQUIRES: the records are archiving.
   void Archive(OffsetRange offsets);
   /// REQUIRES: they are dead.
   void Reopen(OffsetRange offsets);
@@ -110,7 +110,8 @@ class DeliveryTable {
   const QueueConfig& config_;
   int64_t next_;
   int64_t log_start_offset_;
-  // 1. All lie below next_. 2. Only locked and condemned ones lie below the log start offset.
+  // 1. All runs lie below next_. 2. Only acquired and archiving runs lie below the log start
+  // offset.
   RangeMap<InFlightState, Index> runs_;
   std::vector<Change> changes_;
 };

@@ -6,7 +6,7 @@
 namespace jangada::server::queues {
 namespace {
 
-/// It is cut and unpacked on the shard.
+/// An entry is copied and unpacked on the shard, so it must be small.
 constexpr int64_t kMostRecordsOfEntry = 20'000;
 constexpr size_t kOverheadBytes = 512;
 
@@ -54,7 +54,8 @@ void DueRecordCache::Add(const KeptBatch& batch, const DeliveryTable& table, Clo
   memory_.kept_bytes += bytes;
 }
 
-/// Half of the node's memory stays for windows, whose need would drop all that a queue keeps.
+/// Half of the memory for kept batches is left to the windows: a queue drops all its batches when
+/// that memory is exceeded.
 bool DueRecordCache::HasRoom(size_t bytes) const {
   return bytes_ + bytes <= kMaxBytes && memory_.kept_bytes + bytes <= memory_.max_kept_bytes() / 2;
 }

@@ -1,6 +1,6 @@
-// DueRecordCache: copies of the records that fall due soon, cut from batches that were read for one
-// of them. Dates follow no order of offsets, so without these each record would cost the reading
-// and unpacking of its whole batch. On the partition's shard.
+// DueRecordCache: copies of the records that are due soon, taken from batches that were read for
+// another record. Due dates do not follow the order of offsets, so without the cache each delayed
+// record would cost reading and unpacking its whole batch. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -18,18 +18,19 @@ class DueRecordCache {
   static constexpr int64_t kAheadMs = 10'000;
   static constexpr size_t kMaxBytes = 16 << 20;
 
-  /// `memory` outlives them.
+  /// `memory` outlives the cache.
   explicit DueRecordCache(QueueMemory& memory) : memory_(memory) {}
   ~DueRecordCache() { Clear(); }
   DueRecordCache(const DueRecordCache&) = delete;
   DueRecordCache& operator=(const DueRecordCache&) = delete;
 
-  /// Keeps the batch's records that are ready or due within kAheadMs, if it is unpacked and there
-  /// is room.
+  /// Keeps the batch's records that are available or due within kAheadMs, if the batch is unpacked
+  /// and there is room.
   void Add(const KeptBatch& batch, const DeliveryTable& table, ClockReading now);
-  /// From `offset` on. Unlike a window, it never says that an offset holds nothing.
+  /// The cached records from `offset` on. Unlike a BatchWindow, it never reports an offset as
+  /// empty.
   std::optional<BatchWindow::Extent> Find(int64_t offset) const;
-  /// Drops those whose records have all been due for a while.
+  /// Drops the entries whose records have all been due for a while.
   void Expire(int64_t now_us);
   void Clear();
   bool empty() const { return by_first_offset_.empty(); }
@@ -46,7 +47,7 @@ class DueRecordCache {
   Map::iterator Drop(Map::iterator entry);
 
   QueueMemory& memory_;
-  Map by_first_offset_;  // of the batches that they are cut from
+  Map by_first_offset_;  // of the stored batches
   size_t bytes_ = 0;
 };
 

@@ -1,6 +1,6 @@
-// LocalReadFallback: while the bucket is slow or fails, a queue goes on with the records on the
-// disks. The detour asks for the record that it missed, and ends once that has come. On the
-// partition's shard.
+// LocalReadFallback: while the bucket is slow or fails, a queue delivers only records from the
+// local disk. The fallback keeps trying to read the missed record from the bucket, and ends when
+// that succeeds. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,11 @@ class LocalReadFallback {
 
   /// The record at `offset` has not come from the bucket in time.
   void Begin(int64_t offset);
-  /// The queue takes no record below it for now.
+  /// The queue acquires no record below this offset for now.
   int64_t first_offset() const {
     return active_.is_set() ? core_.partition.state().local_start_offset() : 0;
   }
-  /// Why the last try has failed; empty: none has.
+  /// Why the last read from the bucket failed; empty if it did not.
   const std::string& stall_reason() const { return stall_reason_; }
 
  private:

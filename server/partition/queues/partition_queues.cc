@@ -64,8 +64,9 @@ std::map<uint64_t, PartitionQueues::Wanted> PartitionQueues::WantedQueues() cons
   return wanted;
 }
 
-/// The metadata of a node that has just started may be older than the partition's log. So it serves
-/// what both agree on, and changes the log only when the metadata is confirmed to be current.
+/// The metadata of a node that has just started may be older than the partition's log. The leader
+/// therefore serves only the queues on which both agree, and opens or closes a queue only once the
+/// metadata is confirmed to be current.
 void PartitionQueues::Reconcile(bool is_current) {
   if (core_.options().queue_host == nullptr || !core_.replica().IsReadyLeader()) return;
   if (core_.is_restoring()) return;

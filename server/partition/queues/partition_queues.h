@@ -2,8 +2,8 @@
 // in the log as the cluster's metadata says, and has a QueueLeader for each. A partition whose
 // topic has no queue pays nothing for it.
 //
-// On the partition's shard. The errors of all calls are those of Partition. A queue that is not
-// open here yet has no records, and holds none.
+// On the partition's shard. All calls fail with the errors of Partition. A queue that is not open
+// here yet delivers no records, and no member holds any.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +40,7 @@ class PartitionQueues {
   /// The queue was opened, reset or closed in the log.
   void OnReplaced(uint64_t id);
   void OnLogChanged();
-  /// Tells the node how many runs the applied state has.
+  /// Adds the runs of the applied state to the node's count.
   void CountRuns();
 
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);

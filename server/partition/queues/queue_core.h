@@ -17,7 +17,7 @@ namespace jangada::server::queues {
 class QueueCore {
  public:
   /// REQUIRES: the queue `its_id` is open in the partition as long as this lives. `its_on_change`
-  /// is told when the table has changed.
+  /// is called when the table has changed.
   QueueCore(const PartitionCore& its_partition, ReadLog its_read, uint64_t its_id,
             const QueueInfo& queue, std::function<void()> its_on_change)
       : partition(its_partition),
@@ -37,13 +37,14 @@ class QueueCore {
     const PartitionState& state = partition.state();
     return config.read_committed ? state.last_stable_offset() : state.high_watermark();
   }
-  /// By which records fall due; nullopt while too few nodes have told theirs.
+  /// The date by which records become due; nullopt while too few nodes have reported their clocks.
   std::optional<int64_t> AgreedDateMs() const {
     const ClusterClock* clock = partition.context().date;
     return clock == nullptr ? executor().WallNowMs() : clock->AgreedNowMs(executor());
   }
-  /// Delays are counted from its date, which must not be too early. The others' clocks may only
-  /// seem to be some seconds behind, because their messages are slow.
+  /// Delays are counted from this date, so it must not be too early. Slow messages make the other
+  /// nodes' clocks seem a few seconds behind, so this node's clock is used if it is only slightly
+  /// ahead.
   ClockReading Now() const {
     constexpr int64_t kSlowMessageMs = 10'000;
     const int64_t own_ms = executor().WallNowMs();
@@ -63,7 +64,7 @@ class QueueCore {
   const ReadLog read;
   const std::function<void()> on_change;
   const uint64_t id;
-  const CallerKey caller_key;  // at the workers
+  const CallerKey caller_key;  // the queue's owner, for fair shares of the thread pool
   QueueConfig config;
   DeliveryTable table;
 
@@ -71,7 +72,7 @@ class QueueCore {
   Lifetime lifetime_;
 };
 
-/// The answer to a call that still waited when its leader of the queue went.
+/// The answer to a call that was still waiting when the queue's leader was destroyed.
 inline Error QueueMoved() {
   return {ErrorCode::kNotLeader,
           "the queue was reset, or its partition has a new leader; its records are offered again"};

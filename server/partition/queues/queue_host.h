@@ -17,7 +17,8 @@ struct QueueMemory {
   /// On a node with ample memory. A run takes about 80 bytes in a replica, and 200 more in a
   /// leader.
   static constexpr size_t kMaxRuns = 2'000'000;
-  /// Leaders keep the batches that they hand out piece by piece, up to this much for each run.
+  /// Leaders keep the batches whose records they are delivering. This many bytes are allowed for
+  /// each of `max_runs`.
   static constexpr size_t kKeptBytesOfRun = 128;
 
   explicit QueueMemory(size_t its_max_runs = kMaxRuns) : max_runs(its_max_runs) {}

@@ -6,11 +6,13 @@
 namespace jangada::server::queues {
 namespace {
 
-/// A woken worker may be busy elsewhere. If none comes for so long, twice as many are woken.
+/// A woken worker may be busy elsewhere. If none asks for records within this time, twice as many
+/// are woken.
 constexpr int64_t kWakeMoreAfterUs = 5'000;
 constexpr int64_t kLongestWatchUs = 60'000'000;
 constexpr int64_t kCleanUpAfterUs = 1'000'000;
-/// The date may be corrected, and room may come from other queues.
+/// Waiting workers are checked this often, since the date may be corrected and other queues may
+/// free memory.
 constexpr int64_t kPollAgainUs = 1'000'000;
 
 }  // namespace
@@ -144,7 +146,7 @@ void QueueLeader::CatchUpWithTime() {
     SchedulePoll();
 }
 
-/// The worker that comes wakes the next one, if it leaves records behind.
+/// Wakes one worker at first. If records are left after its request, the next poll wakes another.
 void QueueLeader::WakeWatchers(int64_t now_us) {
   if (watchers_.empty() || !acquirer_.is_idle() || !acquirer_.HasWork()) {
     wake_more_at_us_ = 0;

@@ -1,7 +1,7 @@
 // QueueLeader: serves one queue in one partition, while this replica leads. Its parts share a
-// QueueCore: the Acquirer hands records out, the SettleJournal logs what became of them, the
-// DeadLetterWriter writes dead letters, and the Redriver reopens dead records. It has one timer,
-// and none while the queue is idle. On the partition's shard; a `done` must not destroy it.
+// QueueCore: the Acquirer acquires records for workers, the SettleJournal logs their settlements,
+// the DeadLetterWriter writes dead letters, and the Redriver makes dead records available again. No
+// timer runs while the queue is idle. On the partition's shard; a `done` must not destroy it.
 #pragma once
 
 #include <cstdint>
@@ -26,9 +26,9 @@ class QueueLeader {
 
   uint64_t id() const { return core_.id; }
   void UpdateConfig(const QueueConfig& config);
-  /// The log has more records, or has lost its first.
+  /// Records were appended to the log, or its start was trimmed.
   void OnLogChanged();
-  /// No worker can settle what it holds any more.
+  /// The topic is in the trash, so workers can no longer acknowledge the records that they hold.
   void OnTrashed();
 
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
@@ -58,8 +58,8 @@ class QueueLeader {
   int64_t timer_at_us_ = 0;
   size_t next_wakes_ = 1;
   int64_t wake_more_at_us_ = 0;  // 0: no woken worker is awaited
-  int64_t clean_up_at_us_ = 0;   // 0: nothing has happened since the last time
-  bool was_asked_ = false;       // since the last tidying
+  int64_t clean_up_at_us_ = 0;   // 0: nothing has happened since the last clean-up
+  bool was_asked_ = false;       // to acquire, since the last clean-up
 };
 
 }  // namespace jangada::server::queues

@@ -24,7 +24,8 @@ void RecordGone(QueueState& queue, OffsetRange offsets) {
   named.push_back(offsets);
 }
 
-/// A trim has counted as lost what a worker still held, and has settled since.
+/// A trim counts acquired records as lost. Takes those that were settled afterwards out of that
+/// count.
 void CountAsFound(QueueState& queue, OffsetRange trimmed) {
   if (trimmed.empty()) return;
   int64_t found = trimmed.size();
@@ -112,7 +113,7 @@ void CommandBytes::Add(int64_t high_watermark, size_t bytes) {
   if (total_ - marked < std::max(step, kBytesBetweenMarks)) return;
   marks_[high_watermark] = total_;
   if (marks_.size() <= kMaxMarks) return;
-  // The mark goes whose neighbours are closest.
+  // Removes the mark whose neighbours are closest to each other.
   auto densest = std::next(marks_.begin());
   const auto width = [](auto mark) { return std::next(mark)->second - std::prev(mark)->second; };
   for (auto mark = densest; std::next(mark) != marks_.end(); ++mark) {
@@ -173,7 +174,7 @@ void QueueStates::Trim(int64_t log_start_offset, int64_t records_end) {
   for (auto& [id, queue] : by_id_) {
     for (const auto& run : queue.unfinished.Within(deleted)) {
       if (run.value.dead_letter_reason != DeadLetterReason::kNone)
-        continue;  // its letter is still owed
+        continue;  // its dead letter is not written yet
       queue.lost_total += run.offsets.size();
       queue.unfinished.Erase(run.offsets);
     }

@@ -21,12 +21,13 @@ namespace jangada::server::queues {
 struct QueueState {
   std::string name;
   int64_t next = 0;
-  // 1. Both lie below `next`, and no offset is in both. 2. Only condemned runs lie below the log
-  // start offset.
+  // 1. Both lie below `next`, and no offset is in both. 2. Only runs with a dead-letter reason lie
+  // below the log start offset.
   RangeMap<Unfinished> unfinished = {};
   RangeMap<std::monostate> dead = {};
   std::optional<DeadLetterBatch> dead_letter_batch = {};
-  /// Dead records that were deleted or forgotten since the last redrive, and the last of those.
+  /// How many dead records were deleted or forgotten since the last redrive, and the offsets of the
+  /// most recent ones.
   int64_t gone = 0;
   std::vector<OffsetRange> gone_offsets = {};
   int64_t accepted_total = 0;
@@ -56,7 +57,8 @@ class CommandBytes {
 
 class QueueStates {
  public:
-  /// Of all queues of a partition. Beyond it the oldest are forgotten.
+  /// The limit for all queues of a partition together. Beyond it the oldest dead runs are
+  /// forgotten.
   static constexpr size_t kMaxDeadRuns = 100'000;
 
   void Apply(const OpenQueue& command);
@@ -74,7 +76,7 @@ class QueueStates {
   const CommandBytes& command_bytes() const { return command_bytes_; }
   size_t unfinished_runs() const;
   size_t dead_runs() const;
-  /// Then checkpoints keep the form that older programs read.
+  /// If true, checkpoints keep the format that older releases read.
   bool is_unused() const { return by_id_.empty() && command_bytes_.empty(); }
 
   std::string Encode() const;

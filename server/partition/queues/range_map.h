@@ -1,5 +1,5 @@
 // RangeMap: a value for each of some offsets, kept as runs. Neighbours with equal values are one
-// run. An Index is told of each run that comes or goes. Pure.
+// run. An Index is notified of each run that is added or removed. Pure.
 #pragma once
 
 #include <cstdint>

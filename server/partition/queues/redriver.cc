@@ -7,7 +7,7 @@ namespace jangada::server::queues {
 namespace {
 
 constexpr int kRedriveStepsOfTurn = 2'000;
-/// The operator's call must not time out. What is left by then is still dead.
+/// The operator's call must not time out. Records that were not reached by then stay dead.
 constexpr int64_t kLongestRedriveUs = 2'000'000;
 constexpr size_t kRedriveReadBytes = 64 << 10;
 constexpr size_t kMostNamedRanges = 200;

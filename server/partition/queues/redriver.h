@@ -1,6 +1,6 @@
-// Redriver: makes a queue's dead records wait again, and finds those that compaction has removed.
-// It walks the applied dead runs, so one redrive must be applied before the next begins. On the
-// partition's shard.
+// Redriver: makes a queue's dead records available again, and reports those that compaction has
+// removed. It walks the applied dead runs, so one redrive must be applied before the next begins.
+// On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -21,12 +21,13 @@ class Redriver {
   void Redrive(Callback<Result<QueueOutcome>> done);
 
  private:
-  /// The first dead offsets that it has not come by; empty: there are none.
+  /// The next dead offsets to visit; empty if there are none.
   OffsetRange NextDead() const;
   void Walk();
   /// In a later turn, continues the walk or finishes the redrive.
   void ResumeLater(bool can_continue);
-  /// For offsets that compaction may have touched. False: it waits, and walks on by itself.
+  /// Reopens offsets whose records compaction may have removed. Returns false if it must wait for a
+  /// read or for unpacking; the walk then resumes afterwards.
   bool ReopenCompacted(OffsetRange offsets);
   void Reopen(OffsetRange offsets, bool are_gone);
   void Finish();

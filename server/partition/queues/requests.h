@@ -15,7 +15,7 @@ namespace jangada::server {
 
 inline constexpr size_t kMaxQueueMemberBytes = 256;
 
-/// A member of a queue, at one partition.
+/// Names a worker: its queue, its member id, and the partition that it addresses.
 struct QueueWorkerRef {
   std::string queue;
   std::string member;
@@ -25,16 +25,16 @@ struct QueueWorkerRef {
 struct AcquireRecords {
   QueueWorkerRef worker;
   int64_t max_records = 1;
-  /// False: a batch is not cut for the sake of `max_records`, if that at most doubles them.
+  /// If false, up to twice `max_records` are acquired where that avoids splitting a batch.
   bool is_exact = true;
   size_t max_bytes = 1 << 20;  // the first batch comes however large it is
-  /// If it is given: records that are locked after it was set are returned at once.
+  /// Optional. If it is cancelled before the answer, the acquired records are made available again.
   std::shared_ptr<const CancellationToken> abandoned = {};
 };
 
 struct AcquiredRange {
   OffsetRange offsets;         // each has a record
-  int32_t delivery_count = 0;  // with this one
+  int32_t delivery_count = 0;  // including this delivery
 };
 
 struct AcquiredRecords {
@@ -72,7 +72,7 @@ struct Acknowledgement {
 struct AcknowledgeRecords {
   QueueWorkerRef worker;
   std::vector<Acknowledgement> acknowledgements = {};
-  bool releases_rest = false;  // the member goes: all else that it holds is released
+  bool releases_rest = false;  // the member leaves: its other records are released
 };
 
 struct Acknowledged {

@@ -1,5 +1,6 @@
 // SettleJournal: writes the decisions of a queue's leader into the partition's log, as one command
-// for all that have gathered, and tells those who wait for them. On the partition's shard.
+// for all that have accumulated, and answers the callers that wait for the commit. On the
+// partition's shard.
 #pragma once
 
 #include <utility>
@@ -17,7 +18,8 @@ class SettleJournal {
   SettleJournal(const SettleJournal&) = delete;
   SettleJournal& operator=(const SettleJournal&) = delete;
 
-  /// The next command, for what the table does not hold.
+  /// The next command, to set the fields that do not come from the table. It will be written even
+  /// if the table has no changes.
   SettleQueue& Amend() {
     is_amended_ = true;
     return next_;
@@ -25,9 +27,9 @@ class SettleJournal {
   /// `done` runs once the decisions that are not written yet are committed; at once if there are
   /// none. kNotLeader: they are not in the log. kTimeout, kShuttingDown: they may be.
   void Await(Callback<Status> done);
-  /// At the end of a turn.
+  /// Proposes the next command. Called at the end of a turn.
   void Write();
-  /// The replica takes no commands at present, as while it hands over.
+  /// Whether the replica refuses commands at present, as it does during a transfer of leadership.
   bool is_refused() const { return retry_timer_.is_pending(); }
 
  private:

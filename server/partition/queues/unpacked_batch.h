@@ -19,7 +19,7 @@ class UnpackedBatch {
     int64_t due_ms = 0;
   };
 
-  /// It costs as much as the batch expands to.
+  /// The cost grows with the uncompressed size of the batch.
   static Result<UnpackedBatch> Of(const FetchedBatch& batch);
 
   /// The first offsets of `range` that all have a record; empty if the first has none.
@@ -34,7 +34,7 @@ class UnpackedBatch {
   /// An uncompressed batch of only these records. REQUIRES: the ranges ascend, are filled, and have
   /// a BytesOf.
   Bytes Slice(const FetchedBatch& batch, std::span<const OffsetRange> ranges) const;
-  /// Beyond the stored batch.
+  /// The memory that it takes in addition to the stored batch.
   size_t memory_bytes() const;
 
  private:

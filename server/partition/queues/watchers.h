@@ -1,5 +1,5 @@
 // Watchers: the workers that wait until a queue has records in one partition. They are woken in the
-// order in which they came. Those that were given up are weeded out as others come. Pure.
+// order in which they came. Cancelled waits are removed as new ones are added. Pure.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ class Watchers {
   static constexpr size_t kMost = 20'000;
 
   void Add(int64_t deadline_us, std::shared_ptr<const CancellationToken> abandoned, Done done);
-  /// Those that were given up do not count.
+  /// Wakes `count` workers. Cancelled waits do not count.
   void Wake(size_t count);
   void Expire(int64_t now_us);
   void FailAll(const Error& error);
