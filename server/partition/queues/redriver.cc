@@ -19,10 +19,23 @@ Redriver::~Redriver() {
 }
 
 void Redriver::Redrive(Callback<Result<QueueOutcome>> done) {
-  if (std::exchange(is_busy_, true)) {
+  if (busy_.is_set()) {
     return done(Error{ErrorCode::kUnavailable, "another redrive of the queue is under way"});
   }
+  hold_ = busy_.Set();
   done_ = std::move(done);
+  if (is_last_applied_) return Begin();
+  // Commands are applied in order, so an empty one that commits proves that the last redrive has.
+  journal_.Amend();
+  journal_.Await(core_.lifetime().Guard([this](const Status& committed) {
+    if (committed.ok()) return Begin();
+    hold_.Release();
+    std::exchange(done_, {})(committed.error());
+  }));
+}
+
+void Redriver::Begin() {
+  is_last_applied_ = false;
   outcome_ = {.gone = core_.applied().gone, .gone_offsets = core_.applied().gone_offsets};
   journal_.Amend().forgets_gone = true;
   next_ = 0;
@@ -109,11 +122,12 @@ void Redriver::Finish() {
     outcome_.still_dead += run.offsets.size();
   }
   journal_.Amend();  // so that the answer waits for all that was reopened before
-  journal_.Await([outcome = std::move(outcome_),
-                  rest = core_.lifetime().Guard([this] { is_busy_ = false; }),
+  auto on_applied = core_.lifetime().Guard([this] { is_last_applied_ = true; });
+  journal_.Await([outcome = std::move(outcome_), hold = std::exchange(hold_, {}), on_applied,
                   done = std::exchange(done_, {})](const Status& logged) mutable {
+    hold.Release();
     if (!logged.ok()) return done(logged.error());
-    rest();
+    on_applied();
     done(std::move(outcome));
   });
 }

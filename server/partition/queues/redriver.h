@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "base/busy_mark.h"
 #include "server/partition/queues/acquirer.h"
 
 namespace jangada::server::queues {
@@ -21,6 +22,7 @@ class Redriver {
   void Redrive(Callback<Result<QueueOutcome>> done);
 
  private:
+  void Begin();
   /// The next dead offsets to visit; empty if there are none.
   OffsetRange NextDead() const;
   void Walk();
@@ -37,7 +39,10 @@ class Redriver {
   const Acquirer& acquirer_;
   BatchWindow window_;
 
-  bool is_busy_ = false;
+  BusyMark busy_;
+  /// False if the last redrive's commit failed, since that command may still be applied later.
+  bool is_last_applied_ = true;
+  BusyMark::Hold hold_;                  // while it walks
   Callback<Result<QueueOutcome>> done_;  // while it walks
   QueueOutcome outcome_;
   int64_t next_ = 0;

@@ -263,6 +263,26 @@ TEST(Queue, ARedriveReopensEachDeadRecordOnceAndNamesThoseThatAreGone) {
   EXPECT_EQ(second.redriven + second.gone, 0);
 }
 
+TEST(Queue, ARedriveWhoseCommitTimedOutNeitherBlocksTheNextNorIsRepeated) {
+  QueueCluster queue({}, {.proposal_timeout_us = kSec / 10});
+  queue.Add(1);
+  ASSERT_TRUE(queue.Settle("a", queue.Take("a", 1), kReject).ok());
+  const int leader = queue.Leader();
+  for (int node = 1; node <= 3; ++node) queue.SetSyncDelay(node, kSec / 2);
+  ASSERT_EQ(queue.Order(Kind::kRedrive).error().code, ErrorCode::kTimeout);
+  ASSERT_EQ(queue.Take("a", 1), Offsets{0});
+  // The applied state still has the record as dead. Reopening it again would break the lock.
+  EXPECT_EQ(queue.Order(Kind::kRedrive).error().code, ErrorCode::kTimeout);
+
+  for (int node = 1; node <= 3; ++node) queue.SetSyncDelay(node, 1'000);
+  queue.RunFor(3 * kSec);
+  ASSERT_EQ(queue.Leader(), leader);
+  const Result<server::QueueOutcome> outcome = queue.Order(Kind::kRedrive);
+  ASSERT_TRUE(outcome.ok()) << outcome.error().message;
+  EXPECT_EQ(outcome->redriven, 0);
+  EXPECT_TRUE(queue.Settle("a", {0}, kAccept).value().not_held.empty());
+}
+
 TEST(Queue, ARedriveNamesWhatCompactionHasRemovedAlsoAfterAReset) {
   QueueCluster queue({}, {.config = {.deletes_old = false, .retention_ms = -1, .compacts = true}});
   for (int i = 0; i < 3; ++i) queue.Add(5, {}, 1);  // all of one key
