@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "server/partition/sequence_errors.h"
 
 namespace jangada::server::queues {
@@ -195,6 +196,7 @@ void DeadLetterWriter::EnsureProducer(const Next& next) {
 }
 
 void DeadLetterWriter::LogBatch(const Next& next) {
+  CHECK(producer_.has_value());
   DeadLetterBatch batch{.target = target_.group,
                         .producer_id = producer_->id,
                         .sequence = producer_->sequence,
