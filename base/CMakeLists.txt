@@ -1,5 +1,5 @@
-jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc host_port.cc hosts_file.cc murmur2.cc printable.cc result.cc saved_text.cc
-  subject_spelling.cc text_file.cc utf8.cc uuid.cc version.cc)
+jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc host_port.cc hosts_file.cc loopback.cc murmur2.cc printable.cc result.cc
+  saved_text.cc subject_spelling.cc text_file.cc utf8.cc uuid.cc version.cc)
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 
 # Threads that run tasks. The core has none, hence not in jangada_base.

@@ -1,8 +1,6 @@
 #include "base/http_client.h"
 
-#include <arpa/inet.h>
 #include <curl/curl.h>
-#include <strings.h>
 
 #include <array>
 #include <memory>
@@ -10,6 +8,7 @@
 #include "base/check.h"
 #include "base/cut_text.h"
 #include "base/invalid.h"
+#include "base/loopback.h"
 #include "base/printable.h"
 
 namespace jangada::http {
@@ -46,13 +45,7 @@ std::string PartOf(const std::string& url, CURLUPart part) {
   return Text(value).get();
 }
 
-bool IsLoopbackUrl(const std::string& url) {
-  constexpr uint32_t kLoopbackNetwork = 127;
-  const std::string host = PartOf(url, CURLUPART_HOST);
-  in_addr v4{};
-  if (inet_pton(AF_INET, host.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == kLoopbackNetwork;
-  return host == "[::1]" || strcasecmp(host.c_str(), "localhost") == 0;
-}
+bool IsLoopbackUrl(const std::string& url) { return IsLoopbackHost(PartOf(url, CURLUPART_HOST)); }
 
 size_t Receive(char* bytes, size_t /*one*/, size_t count, void* into) {
   std::string& body = *static_cast<std::string*>(into);

@@ -1,14 +1,12 @@
 #include "client/tokens/token_options.h"
 
-#include <arpa/inet.h>
-#include <strings.h>
-
 #include <algorithm>
 #include <array>
 
 #include "base/host_port.h"
 #include "base/http_client.h"
 #include "base/invalid.h"
+#include "base/loopback.h"
 #include "client/rpc/tls_settings.h"
 
 namespace jangada::client {
@@ -45,15 +43,8 @@ Status CheckTokenOptions(const SecurityOptions& options) {
 }
 
 bool IsLoopbackAddress(const std::string& address) {
-  constexpr uint32_t kLoopbackNetwork = 127;
   const Result<HostPort> parsed = ParseHostPort(address);
-  if (!parsed.ok()) return false;
-  const char* const host = parsed->host.c_str();
-  in_addr v4{};
-  if (inet_pton(AF_INET, host, &v4) == 1) return ntohl(v4.s_addr) >> 24 == kLoopbackNetwork;
-  in6_addr v6{};
-  if (inet_pton(AF_INET6, host, &v6) == 1) return IN6_IS_ADDR_LOOPBACK(&v6);
-  return strcasecmp(host, "localhost") == 0;
+  return parsed.ok() && IsLoopbackHost(parsed->host);
 }
 
 Result<bool> TokensNeedTls(const SecurityOptions& options,

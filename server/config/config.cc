@@ -15,6 +15,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/loopback.h"
 #include "base/saved_text.h"
 #include "base/utf8.h"
 #include "server/config/config_table.h"
@@ -429,8 +430,8 @@ std::vector<std::string> ConfigWarnings(const Config& config) {
   for (std::string& warning : ObjectStorageWarnings(config.object_storage)) {
     warnings.push_back(std::move(warning));
   }
-  if (IsLoopback(config.peer.advertised->host)) return warnings;  // all nodes are on one machine
-  if (IsLoopback(config.peer.listen.host)) {
+  if (IsLoopbackListenHost(config.peer.advertised->host)) return warnings;  // all nodes are on one machine
+  if (IsLoopbackListenHost(config.peer.listen.host)) {
     warnings.push_back("peer.listen: is " + config.peer.listen.ToString() +
                        ", where no other node reaches this one, though it advertises " +
                        config.peer.advertised->ToString() +
@@ -440,7 +441,7 @@ std::vector<std::string> ConfigWarnings(const Config& config) {
   const std::pair<const char*, const Config::Listener*> listeners[] = {{"grpc", &config.grpc},
                                                                        {"kafka", &config.kafka}};
   for (const auto& [name, listener] : listeners) {
-    if (!IsLoopback(listener->listen.host)) continue;
+    if (!IsLoopbackListenHost(listener->listen.host)) continue;
     warnings.push_back(
         std::string(name) + ".listen: is " + listener->listen.ToString() +
         ", where no client on another machine reaches this node; set it to 0.0.0.0:" +

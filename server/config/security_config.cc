@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/loopback.h"
 #include "base/subject_spelling.h"
 
 namespace jangada::server {
@@ -65,7 +66,7 @@ std::string FirstExposure(const Config& config) {
   for (const auto& listener : config.kafka.listeners)
     ports.emplace_back("kafka.listeners", listener.listen);
   for (const auto& [key, address] : ports) {
-    if (IsLoopback(address.host)) continue;
+    if (IsLoopbackListenHost(address.host)) continue;
     return key + ": " + address.ToString() + " is open to other machines without authentication";
   }
   return "";
@@ -77,7 +78,7 @@ std::string OpenPortSentence(const Config& config) {
     const std::string exposure = FirstExposure(config);
     return exposure.empty() ? "" : exposure + "; " + kHowToClose;
   }
-  if (PeerTls(config).mode != TlsMode::kTransition || IsLoopback(config.peer.listen.host))
+  if (PeerTls(config).mode != TlsMode::kTransition || IsLoopbackListenHost(config.peer.listen.host))
     return "";
   return "tls.mode: in transition anyone who reaches " + config.peer.listen.ToString() +
          " can act as a node; set it to required, or add `allow_anonymous: true` until all nodes "
@@ -222,11 +223,6 @@ bool UsesTls(const Config& config) {
   const auto is_on = [](const PortTls& port) { return port.mode != TlsMode::kOff; };
   return is_on(GrpcPortTls(config)) || is_on(HttpTls(config)) ||
          std::ranges::any_of(KafkaListeners(config), is_on, &KafkaListenerConfig::tls);
-}
-
-bool IsLoopback(const std::string& host) {
-  const bool is_ipv4 = host.find_first_not_of("0123456789.") == std::string::npos;
-  return host == "localhost" || host == "::1" || (is_ipv4 && host.starts_with("127."));
 }
 
 bool PredatesSecurity(const std::string& key) {

@@ -36,9 +36,6 @@ std::vector<KafkaListenerConfig> KafkaListeners(const Config& config);
 /// Whether any port takes TLS. After LoadConfig, which also fills in the three files from tls.dir.
 bool UsesTls(const Config& config);
 
-/// Whether only this machine reaches a port that listens at `host`.
-bool IsLoopback(const std::string& host);
-
 // For the loader.
 
 /// Whether the releases without TLS and users knew the option. A configuration that sets no other

@@ -1,6 +1,5 @@
 #include "server/console/access.h"
 
-#include <arpa/inet.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <strings.h>
@@ -8,19 +7,16 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "base/loopback.h"
 #include "base/utf8.h"
 
 namespace jangada::server::console {
 namespace {
 
-/// The port may be any: an SSH tunnel changes it.
-bool IsLoopbackHost(std::string_view header) {
+/// Of a Host header. The port may be any: an SSH tunnel changes it.
+std::string_view WithoutPort(std::string_view header) {
   const size_t last = header.find_last_not_of("0123456789");
-  if (last != std::string_view::npos && header[last] == ':') header = header.substr(0, last);
-  const std::string host(header);
-  in_addr v4{};
-  if (inet_pton(AF_INET, host.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == 127;
-  return host == "[::1]" || strcasecmp(host.c_str(), "localhost") == 0;
+  return last != std::string_view::npos && header[last] == ':' ? header.substr(0, last) : header;
 }
 
 std::optional<HttpAnswer> AnswerAboutSession(const HttpRequest& request) {
@@ -38,7 +34,7 @@ std::optional<HttpAnswer> RequireLoopback(const HttpRequest& request) {
         "This port serves /healthz, /metrics and /readyz only, because http.listen is "
         "not a loopback address; set console.password_file to serve the console here.\n");
   }
-  if (IsLoopbackHost(request.header("host")) && !CameThroughProxy(request)) {
+  if (IsLoopbackHost(WithoutPort(request.header("host"))) && !CameThroughProxy(request)) {
     return AnswerAboutSession(request);
   }
   return PlainAnswer(

@@ -25,6 +25,7 @@
 #include "base/check.h"
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "base/loopback.h"
 #include "server/monitoring/http_server_parser.h"
 #include "server/monitoring/http_server_stream.h"
 #include "server/net/sockets.h"
@@ -429,7 +430,7 @@ Status HttpServer::Start(const std::string& host, uint16_t port) {
       host, std::to_string(port), tcp::resolver::passive | tcp::resolver::numeric_service, error);
   if (error) return refuse(error);
   const tcp::endpoint endpoint = found.begin()->endpoint();
-  impl_->loopback = endpoint.address().is_loopback();
+  impl_->loopback = IsLoopbackHost(endpoint.address().to_string());
   tcp::acceptor& acceptor = impl_->acceptor;
   // Alone on its port (SO_REUSEPORT stays off); SO_REUSEADDR only forgives what a past process
   // left behind.

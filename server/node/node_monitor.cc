@@ -5,6 +5,7 @@
 
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "base/loopback.h"
 #include "base/turn_clock.h"
 #include "server/broker/partition_calls.h"
 #include "server/config/security_config.h"
@@ -33,7 +34,7 @@ std::string Lines(const std::vector<std::string>& sentences) {
 bool MayNameGroups(const Config& config) {
   const PortTls http = HttpTls(config);
   return !(config.security.authentication || config.security.acls) ||
-         IsLoopback(config.http.listen.host) ||
+         IsLoopbackListenHost(config.http.listen.host) ||
          (http.mode == TlsMode::kRequired &&
           http.client_certificates == ClientCertificates::kRequired);
 }

@@ -24,9 +24,4 @@ class AddressRange {
   size_t bits_ = 0;
 };
 
-/// `host`: as CanonicalHost spells it.
-inline bool IsLoopbackHost(std::string_view host) {
-  return host.starts_with("127.") || host == "::1";
-}
-
 }  // namespace jangada::server::security

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/invalid.h"
+#include "base/loopback.h"
 #include "base/printable.h"
 
 namespace jangada::storage {
@@ -173,10 +174,8 @@ Result<S3Address> ResolveS3Address(const S3Options& options) {
 bool NamesLoopback(std::string_view url) {
   const std::optional<Origin> origin =
       ReadOrigin(url.substr(0, url.find('/', url.find("://") + 3)));
-  if (!origin) return false;
-  const std::string& name = origin->name;
-  return name == "localhost" || name.ends_with(".localhost") || name == "[::1]" ||
-         (name.starts_with("127.") && IsIpAddress(name));
+  // Virtual addressing makes BUCKET.localhost. libcurl resolves such names itself, to loopback.
+  return origin && (IsLoopbackHost(origin->name) || origin->name.ends_with(".localhost"));
 }
 
 }  // namespace jangada::storage

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/loopback.h"
 #include "client/admin/trash.h"
 #include "client/cli/commands/machine_command.h"
 #include "client/cli/machine/local_node.h"
@@ -144,7 +145,7 @@ class Join {
   Result<ConfigFile::Options> ChooseListeners(const HostPort& member) const {
     const NodeView& node = *FindRegistered(cluster_, cluster_.answered_by);
     TRY_ASSIGN(const HostPort peer, ParseHostPort(node.peer_address));
-    if ((IsLoopbackHost(peer.host) && !IsOwnHost(member.host)) ||
+    if ((IsLoopbackListenHost(peer.host) && !IsOwnHost(member.host)) ||
         !TakesConnections(node.peer_address, context_.timeout_ms)) {
       return Refusal(Name(node.id) + " expects other nodes at " + node.peer_address +
                      ", which this machine does not reach; open that port, or run `jangada node "
@@ -152,7 +153,7 @@ class Join {
                      member.host + "` on its machine");
     }
     if (!options_.host.empty()) return ListenersAt(config_, options_.host);
-    if (!IsLoopbackHost(config_.Address("peer.advertised").host)) return ConfigFile::Options();
+    if (!IsLoopbackListenHost(config_.Address("peer.advertised").host)) return ConfigFile::Options();
     TRY_ASSIGN(const std::string host, OwnHostTowards(peer));
     return ListenersAt(config_, host);
   }

@@ -150,10 +150,6 @@ std::string AddressText(const HostPort& address) {
   return (is_ipv6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
 }
 
-bool IsLoopbackHost(const std::string& host) {
-  return host == "localhost" || host.starts_with("127.") || host == "::1";
-}
-
 bool IsWildcardHost(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
 
 bool IsOwnHost(const std::string& host) { return LocalHostAfter(bind, {host, 0}).has_value(); }

@@ -29,7 +29,6 @@ std::filesystem::path UnusedPath(const std::string& prefix);
 
 /// "host:port", an IPv6 address in brackets.
 std::string AddressText(const HostPort& address);
-bool IsLoopbackHost(const std::string& host);
 bool IsWildcardHost(const std::string& host);
 /// A server on this machine can listen at `host`.
 bool IsOwnHost(const std::string& host);

@@ -61,11 +61,17 @@ def trust(context: ssl.SSLContext, ca: str | None, argument: str) -> None:
 
 
 def is_loopback(host: str) -> bool:
-    """Whether a secret may go to this host without TLS. No name is looked up."""
+    """Whether a secret may go to this host without TLS. No name is looked up. The rule is that of base/loopback.h."""
+    if "%" in host:
+        return False
     try:
-        return ipaddress.ip_address(host.strip("[]")).is_loopback
+        bracketed = host.startswith("[") and host.endswith("]")
+        address = ipaddress.IPv6Address(host[1:-1]) if bracketed else ipaddress.ip_address(host)
     except ValueError:
         return host.lower() == "localhost"
+    # Only newer versions of Python look into an IPv4-mapped address by themselves.
+    mapped = address.ipv4_mapped if isinstance(address, ipaddress.IPv6Address) else None
+    return (mapped or address).is_loopback
 
 
 class Tls:

@@ -6,12 +6,12 @@
 #include <optional>
 
 #include "base/cut_text.h"
+#include "base/loopback.h"
 #include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
 #include "server/net/connection_table.h"
 #include "server/net/grpc_tls.h"
-#include "server/security/address_range.h"
 #include "server/security/security.h"
 
 namespace jangada::server::grpc_api {
@@ -165,7 +165,7 @@ grpc::Status Gate::IdentifyByProvider(const grpc::CallbackServerContext& context
                                       std::string_view token, const Verdict* verdict,
                                       Admission* admission) {
   security::Caller& caller = admission->caller_;
-  if (!security::IsLoopbackHost(caller.host) && !IsEncrypted(context)) {
+  if (!IsLoopbackHost(caller.host) && !IsEncrypted(context)) {
     const Error error =
         security::oidc::Grant::Refusal("a token must not cross a network without TLS");
     security()->NoteFailedLogin(caller, error.message);

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/loopback.h"
 #include "server/kafka/handlers/share_exchange.h"
 #include "server/kafka/protocol/messages/17_sasl_handshake.h"
 #include "server/kafka/protocol/messages/18_api_versions.h"
 #include "server/kafka/protocol/messages/36_sasl_authenticate.h"
 #include "server/quotas/throttle.h"
-#include "server/security/address_range.h"
 #include "server/security/security_state.h"
 
 namespace jangada::server::kafka {
@@ -120,7 +120,7 @@ SaslOutcome Connection::BeginSasl(const std::string& mechanism, bool raw) {
                 is_bearer ? "the client asks for OAUTHBEARER, which needs oidc.issuer"
                           : "the client's SASL mechanism is not in security.sasl_mechanisms");
   }
-  if (is_bearer && !has_tls_ && !security::IsLoopbackHost(address())) {
+  if (is_bearer && !has_tls_ && !IsLoopbackHost(address())) {
     return Fail(Code::kUnsupportedSaslMechanism,
                 "a token must not cross a network without TLS; use security.protocol=SASL_SSL");
   }

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/crc32c.h"
+#include "base/loopback.h"
 #include "server/config/oidc_config.h"
 #include "server/config/security_config.h"
 
@@ -72,7 +73,7 @@ std::vector<SelfReport::Listener> ListenersOf(const Config& config) {
          .address = address.ToString(),
          .tls = port.mode != TlsMode::kOff,
          .external = std::ranges::any_of(config.status.external_listeners, is_named),
-         .local = protocol == Protocol::kHttp && IsLoopback(address.host)});
+         .local = protocol == Protocol::kHttp && IsLoopbackListenHost(address.host)});
   };
   for (const KafkaListenerConfig& one : KafkaListeners(config)) {
     add(NameOf(one), Protocol::kKafka, one.advertised, one.tls);
