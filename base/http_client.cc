@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/check.h"
+#include "base/curl.h"
 #include "base/cut_text.h"
 #include "base/invalid.h"
 #include "base/loopback.h"
@@ -18,19 +19,8 @@ constexpr int kStopPollMs = 100;
 constexpr size_t kMaxQuotedBytes = 300;
 constexpr const char* kTrustAdvice = "; give its authority as oidc.ca_file or --oidc-ca";
 
-template <auto kFree>
-struct Free {
-  void operator()(auto* handle) const { kFree(handle); }
-};
-using Url = std::unique_ptr<CURLU, Free<curl_url_cleanup>>;
-using Easy = std::unique_ptr<CURL, Free<curl_easy_cleanup>>;
-using Multi = std::unique_ptr<CURLM, Free<curl_multi_cleanup>>;
-using Text = std::unique_ptr<char, Free<curl_free>>;
-
-void StartLibrary() {
-  static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
-  CHECK(started == CURLE_OK);
-}
+using Url = std::unique_ptr<CURLU, curl::Free<curl_url_cleanup>>;
+using Text = std::unique_ptr<char, curl::Free<curl_free>>;
 
 std::string Quoted(const std::string& url) { return Printable(CutText(url, kMaxQuotedBytes)); }
 
@@ -57,17 +47,9 @@ size_t Receive(char* bytes, size_t /*one*/, size_t count, void* into) {
 /// libcurl copies every string.
 void Configure(CURL* easy, const Request& request, const Settings& settings) {
   curl_easy_setopt(easy, CURLOPT_URL, request.url.c_str());
-  curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(easy, CURLOPT_USERAGENT, "jangada");
+  curl::SetCommonOptions(easy, settings.ca_file);
   curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, settings.timeout_ms);
-  // A lookup of a name that hangs is left to end by itself, so that the timeout holds.
-  curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
   if (IsLoopbackUrl(request.url)) curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
-  if (!settings.ca_file.empty()) {
-    curl_easy_setopt(easy, CURLOPT_CAINFO, settings.ca_file.c_str());
-    curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
-  }
   if (!request.user.empty()) {
     curl_easy_setopt(easy, CURLOPT_USERNAME, request.user.c_str());
     curl_easy_setopt(easy, CURLOPT_PASSWORD, request.password.c_str());
@@ -79,7 +61,7 @@ void Configure(CURL* easy, const Request& request, const Settings& settings) {
 }
 
 CURLcode Perform(CURL* easy, const std::atomic<bool>* stop) {
-  const Multi multi(curl_multi_init());
+  const curl::Multi multi(curl_multi_init());
   if (!multi || curl_multi_add_handle(multi.get(), easy) != CURLM_OK) return CURLE_FAILED_INIT;
   CURLcode outcome = CURLE_ABORTED_BY_CALLBACK;
   int count = 0;
@@ -97,7 +79,7 @@ CURLcode Perform(CURL* easy, const std::atomic<bool>* stop) {
 }  // namespace
 
 Status CheckUrl(const std::string& url) {
-  StartLibrary();
+  curl::StartLibrary();
   if (!PartOf(url, CURLUPART_USER).empty() || !PartOf(url, CURLUPART_PASSWORD).empty()) {
     return Invalid("a URL must not hold a user or a password");
   }
@@ -111,7 +93,7 @@ Result<Reply> Send(const Request& request, const Settings& settings) {
   TRY(CheckUrl(request.url));
   Reply reply;
   std::array<char, CURL_ERROR_SIZE> why{};
-  const Easy easy(curl_easy_init());
+  const curl::Easy easy(curl_easy_init());
   if (!easy) return Error{ErrorCode::kUnavailable, "libcurl cannot make a request"};
   Configure(easy.get(), request, settings);
   curl_easy_setopt(easy.get(), CURLOPT_ERRORBUFFER, why.data());
@@ -122,9 +104,8 @@ Result<Reply> Send(const Request& request, const Settings& settings) {
     return Error{ErrorCode::kUnavailable, Quoted(request.url) + " answers with more than 1 MiB"};
   }
   if (outcome != CURLE_OK) {
-    const char* cause = why.front() != '\0' ? why.data() : curl_easy_strerror(outcome);
     return Error{ErrorCode::kUnavailable,
-                 Quoted(request.url) + " cannot be reached (" + Printable(cause) + ")" +
+                 Quoted(request.url) + " cannot be reached (" + curl::CauseOf(outcome, why.data()) + ")" +
                      (outcome == CURLE_PEER_FAILED_VERIFICATION ? kTrustAdvice : "")};
   }
   int64_t status = 0;

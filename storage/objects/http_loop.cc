@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/printable.h"
+#include "base/curl.h"
 #include "storage/objects/s3_address.h"
 
 namespace jangada::storage {
@@ -26,11 +26,6 @@ constexpr int64_t kAuthoritiesCacheSeconds = 60;     // a replaced ca_file count
 /// From this size on, a round trip is worth learning of a refusal before the body is sent.
 constexpr int64_t kExpectContinueBytes = 1 << 20;
 
-template <auto kFree>
-struct CurlFree {
-  void operator()(auto* handle) const { kFree(handle); }
-};
-
 /// One request under way. libcurl holds pointers into it.
 struct Transfer {
   HttpRequest request;
@@ -39,8 +34,8 @@ struct Transfer {
   size_t part = 0;  // with `offset`, the next byte of the request's body
   size_t offset = 0;
   std::array<char, CURL_ERROR_SIZE> error_text{};
-  std::unique_ptr<curl_slist, CurlFree<curl_slist_free_all>> headers;
-  std::unique_ptr<CURL, CurlFree<curl_easy_cleanup>> easy{curl_easy_init()};
+  std::unique_ptr<curl_slist, curl::Free<curl_slist_free_all>> headers;
+  curl::Easy easy{curl_easy_init()};
 };
 
 size_t GiveBody(char* into, size_t /*one*/, size_t room, void* context) {
@@ -115,18 +110,12 @@ void SetRequest(Transfer& transfer) {
 }
 
 void SetConnection(CURL* easy, const HttpRequest& request, const S3Options& options) {
-  curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+  curl::SetCommonOptions(easy, options.ca_file);
   curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, int64_t{CURL_HTTP_VERSION_1_1});
-  curl_easy_setopt(easy, CURLOPT_USERAGENT, "jangada");
-  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-  // A lookup of a name that hangs is left to end by itself, so that the time-out holds.
-  curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
   curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, options.timing.connect_timeout_ms);
   curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, kStallBytesPerSecond);
   curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, options.timing.stall_timeout_s);
   if (!options.ca_file.empty()) {
-    curl_easy_setopt(easy, CURLOPT_CAINFO, options.ca_file.c_str());
-    curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
     curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, kAuthoritiesCacheSeconds);
   }
   if (request.avoids_proxy || (options.proxy.empty() && NamesLoopback(request.url))) {
@@ -156,10 +145,7 @@ HttpReply TakeReply(Transfer& transfer, CURLcode outcome) {
   HttpReply reply = std::move(transfer.reply);
   reply.failure = FailureOf(outcome);
   if (outcome != CURLE_OK) {
-    // The detailed text may quote a proxy's URL with its password.
-    const std::string_view text = transfer.error_text.data();
-    const bool is_safe = !text.empty() && text.find('@') == std::string_view::npos;
-    reply.cause = Printable(is_safe ? text : curl_easy_strerror(outcome));
+    reply.cause = curl::CauseOf(outcome, transfer.error_text.data());
     return reply;
   }
   int64_t status = 0;
@@ -179,8 +165,7 @@ HttpReply TakeReply(Transfer& transfer, CURLcode outcome) {
 }
 
 CURLM* MakeMulti() {
-  static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
-  CHECK(started == CURLE_OK);
+  curl::StartLibrary();
   CURLM* multi = curl_multi_init();
   CHECK(multi != nullptr);
   curl_multi_setopt(multi, CURLMOPT_MAXCONNECTS, kIdleConnections);
@@ -275,7 +260,7 @@ class HttpLoop::Impl {
 
   const S3Options options_;
   // The loop's; other threads only wake it, under mutex_ and before stopped_ is set.
-  std::unique_ptr<CURLM, CurlFree<curl_multi_cleanup>> multi_{MakeMulti()};
+  curl::Multi multi_{MakeMulti()};
   std::map<CURL*, std::unique_ptr<Transfer>> transfers_;
   std::multimap<int64_t, Callback<>> timers_;  // by NowMs
 

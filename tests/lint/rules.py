@@ -68,7 +68,7 @@ WALLS = {
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],
     "nlohmann/": ["base/oauth.cc", "storage/objects/s3_documents.cc", "client/", "server/"],
-    "curl/": ["base/http_client.cc", "storage/objects/http_loop.cc"],
+    "curl/": ["base/curl.h", "base/http_client.cc", "storage/objects/http_loop.cc"],
     "pugixml": ["storage/objects/s3_documents.cc"],
     "cjose/": ["server/security/oidc/key_set.cc"],
     "zstd": [RECORD_BATCH], "lz4": [RECORD_BATCH], "snappy": [RECORD_BATCH], "zlib": [RECORD_BATCH, "client/producer/partitioner.cc"],
