@@ -83,7 +83,7 @@ class RuleTest(unittest.TestCase):
                 ("client/a.h", "throw Oops();", "Result"),
                 ("raft/a.h", "std::mt19937 r;", "base/random.h"),
                 ("server/controller/a.h", "std::chrono::steady_clock::now();", "NowUs"),
-                ("server/partition/a.h", "co_await x;", "done callback"),
+                ("server/partition/a.h", "co_await x;", "base/steps.h"),
                 ("server/a.h", "for (const auto& t : broker.metadata()->topics) {}", "holds the pointer"),
                 ("server/a.h", "const_cast<int&>(x);", "honest")):
             self.broken(path, GOOD + line + "\n", instead)

@@ -132,7 +132,8 @@ BANS = [
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
      ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),
-    (r"\bco_(await|return|yield)\b", "a move-only done callback",
+    # GCC 12.2, Debian 12's compiler, destroys a member of the argument twice in `co_await List({.prefix = ...})`.
+    (r"\bco_(await|return|yield)\b", "Steps of base/steps.h: GCC 12.2 destroys a temporary's member twice in a coroutine",
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
