@@ -1,6 +1,10 @@
 // WorkerPool: a few threads for TLS handshakes and password hashing, which would stall Raft on a
 // shard. Its queue is bounded, and every task that it accepts is run. Clients' addresses take
 // turns, and each has only a share of the queue, so none holds up another. Any thread.
+//
+// It serves clients that have not logged in, so it refuses and delays tasks, and its threads are
+// its own. The threads of base/workers.h serve admitted clients, refuse nothing and wait for
+// shards.
 #pragma once
 
 #include <cstddef>

@@ -18,13 +18,23 @@ from typing import Any
 import jangada
 from jangada import Client, ClientCredentials, JangadaError, _tokens
 from jangada._provider import Provider
+from jangada._tls import is_loopback
 from jangada._token_sources import TokenCallback, TokenFile
 
 from tests.fixture.identity_provider import IdentityProvider
-from tests.packages.support import BIN, wait_until
+from tests.packages.support import BIN, ROOT, wait_until
 
 WAIT = 60
 SECRET = "hush 100% & more"
+
+
+class LoopbackTest(unittest.TestCase):
+    def test_the_package_agrees_with_the_table_of_hosts(self) -> None:
+        lines = (ROOT / "tests" / "base" / "loopback_hosts.txt").read_text().splitlines()
+        rows = [line.partition(" ") for line in lines if line and not line.startswith("#")]
+        self.assertEqual({verdict for verdict, _, _ in rows}, {"listen", "no", "yes"})
+        for verdict, _, host in rows:
+            self.assertEqual(is_loopback(host), verdict == "yes", host)
 
 
 class SourceTest(unittest.TestCase):
