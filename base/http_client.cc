@@ -105,8 +105,8 @@ Result<Reply> Send(const Request& request, const Settings& settings) {
   }
   if (outcome != CURLE_OK) {
     return Error{ErrorCode::kUnavailable,
-                 Quoted(request.url) + " cannot be reached (" + curl::CauseOf(outcome, why.data()) + ")" +
-                     (outcome == CURLE_PEER_FAILED_VERIFICATION ? kTrustAdvice : "")};
+                 Quoted(request.url) + " cannot be reached (" + curl::CauseOf(outcome, why.data()) +
+                     ")" + (outcome == CURLE_PEER_FAILED_VERIFICATION ? kTrustAdvice : "")};
   }
   int64_t status = 0;
   curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &status);

@@ -84,7 +84,7 @@ void Consumer::Impl::Close() {
 // ---- assignment ----
 
 void Consumer::Impl::Assign(const TopicPartition& where, const Start& start) {
-  const auto [it, is_new] = partitions_.try_emplace(where);
+  const auto [it, is_new] = partitions_.try_emplace(where, options_);
   Partition& partition = it->second;
   if (is_new) core_.metadata.Follow(where.topic);
   partition.start = start.offset().has_value() ? std::nullopt : std::optional(start);
@@ -154,7 +154,7 @@ Consumer::Impl::Partition* Consumer::Impl::Find(const TopicPartition& where, uin
 size_t Consumer::Impl::BeginGeneration(Partition* partition) {
   core_.loop.Cancel(partition->timer);
   partition->timer = 0;
-  partition->backoff_us = 0;
+  partition->backoff.Reset();
   partition->asking = false;
   partition->end.reset();
   partition->since_us = core_.loop.NowUs();
@@ -238,7 +238,7 @@ void Consumer::Impl::OnStart(const TopicPartition& where, Partition* partition,
   partition->next_offset = found >= 0 ? found : partition->end.value_or(0);
   partition->start.reset();
   partition->end.reset();
-  partition->backoff_us = 0;
+  partition->backoff.Reset();
   if (all_polled) ahead_.GoOnAt(where, partition->next_offset);
   Continue(where, partition);
 }
@@ -260,7 +260,7 @@ void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
   }
   partition->asking = true;
   partition->asked_us = core_.loop.NowUs();
-  if (partition->backoff_us == 0) ahead_.set_trouble(where, {});
+  if (partition->backoff.failures() == 0) ahead_.set_trouble(where, {});
   const FetchQuery query{.where = where,
                          .offset = partition->next_offset,
                          .max_bytes = FetchBytes(),
@@ -282,7 +282,7 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
                                const std::string& node, Reply<Fetched> reply) {
   partition->asking = false;
   if (!reply.ok()) return OnFailure(where, partition, node, reply.failure());
-  partition->backoff_us = 0;
+  partition->backoff.Reset();
   ahead_.set_trouble(where, {});
   Fetched& fetched = reply.value();
   if (partition->topic_id.empty()) partition->topic_id = fetched.topic_id;
@@ -336,11 +336,7 @@ void Consumer::Impl::OnFailure(const TopicPartition& where, Partition* partition
 }
 
 void Consumer::Impl::RetryLater(const TopicPartition& where, Partition* partition) {
-  partition->backoff_us =
-      partition->backoff_us == 0
-          ? options_.retry_backoff_ms * 1000
-          : std::min(partition->backoff_us * 2, options_.max_retry_backoff_ms * 1000);
-  ContinueLater(where, partition, partition->backoff_us);
+  ContinueLater(where, partition, partition->backoff.NextUs());
 }
 
 void Consumer::Impl::ContinueLater(const TopicPartition& where, Partition* partition,

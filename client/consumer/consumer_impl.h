@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "client/consumer/read_ahead.h"
 #include "client/core.h"
 #include "jangada/consumer.h"
@@ -38,6 +39,9 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
 
  private:
   struct Partition {
+    explicit Partition(const ConsumerOptions& options)
+        : backoff(options.retry_backoff_ms * 1000, options.max_retry_backoff_ms * 1000) {}
+
     std::optional<Start> start;  // present: a node must be asked where that is
     std::optional<int64_t> end;  // asked for before a time is: where to start if nothing is so late
     int64_t next_offset = 0;     // to fetch
@@ -48,7 +52,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
     bool asking = false;   // a fetch or a question is under way
     int64_t asked_us = 0;  // when the last fetch began
     Executor::TimerId timer = 0;
-    int64_t backoff_us = 0;
+    Backoff backoff;
     std::string topic_id;               // empty: not known yet
     std::optional<Error> out_of_range;  // why `start` is asked for: to go on where that is greater
   };

@@ -68,7 +68,7 @@ void PartitionQueue::BeginTransaction() {
   identity_.reset();
   stopped_ = false;
   retry_at_us_ = 0;
-  backoff_us_ = 0;
+  backoff_.Reset();
   last_error_ = {};
 }
 
@@ -146,7 +146,7 @@ void PartitionQueue::OnAck(int64_t number, const ProduceAck& ack) {
   Batch* batch = FindInFlight(number);
   if (batch == nullptr) return;  // given up meanwhile
   --in_flight_;
-  backoff_us_ = 0;
+  backoff_.Reset();
   batch->state = State::kDone;
   batch->outcome = ack.base_offset;
   Settle();
@@ -207,17 +207,15 @@ void PartitionQueue::OnFailure(int64_t number, const Failure& failure, int64_t n
 
 void PartitionQueue::RetryLater(int64_t now_us) {
   if (now_us < retry_at_us_) return;  // one failure, several batches
-  backoff_us_ = backoff_us_ == 0 ? options_.retry_backoff_ms * 1000
-                                 : std::min(backoff_us_ * 2, options_.max_retry_backoff_ms * 1000);
-  retry_at_us_ = now_us + backoff_us_;
+  retry_at_us_ = now_us + backoff_.NextUs();
 }
 
 void PartitionQueue::SetLeader(const std::string& address) {
   if (leader_ == address) return;
   leader_ = address;
   // Not to nothing: two nodes may name each other.
-  retry_at_us_ -= std::max<int64_t>(backoff_us_ - options_.retry_backoff_ms * 1000, 0);
-  backoff_us_ = 0;
+  retry_at_us_ -= std::max<int64_t>(backoff_.last_us() - options_.retry_backoff_ms * 1000, 0);
+  backoff_.Reset();
 }
 
 void PartitionQueue::SetThrottledUs(int64_t total_us) {

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/bytes.h"
 #include "base/callback.h"
 #include "base/result.h"
@@ -156,7 +157,7 @@ class PartitionQueue {
   std::string leader_;
   int64_t retry_at_us_ = 0;
   int64_t throttled_us_ = 0;
-  int64_t backoff_us_ = 0;  // 0: the last try went well
+  Backoff backoff_{options_.retry_backoff_ms * 1000, options_.max_retry_backoff_ms * 1000};
   Error last_error_;
   std::vector<Finished> finished_;
 };

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "base/backoff.h"
 #include "jangada/v1/admin.pb.h"
 
 namespace jangada::client {
@@ -120,7 +121,7 @@ Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
 
   FailedTries failures(kind);
   size_t asked_for_fresher = 0;  // nodes, from the first stale answer on
-  int64_t backoff_ms = core.options.retry_backoff_ms;
+  Backoff backoff(core.options.retry_backoff_ms * 1000, core.options.max_retry_backoff_ms * 1000);
   for (;;) {
     const std::string node = core.nodes.Next();
     const Reply<Freshness> reply = try_node(node);
@@ -136,10 +137,10 @@ Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
     } else if (!core.nodes.AllFailed()) {
       if (left.over()) return failures.Summary(node);
     } else {
+      const int64_t backoff_ms = backoff.NextUs() / 1000;
       // A try that has next to no time would only hide the cause behind a timeout.
       if (left.ms() <= 2 * backoff_ms) return failures.Summary(node);
       PauseFor(core.loop, backoff_ms);
-      backoff_ms = std::min(backoff_ms * 2, core.options.max_retry_backoff_ms);
     }
   }
 }

@@ -91,10 +91,10 @@ void TokenKeeper::Adopt(const AccessToken& token, int64_t began_us) {
 void TokenKeeper::PlanRenewal(bool went_well) {
   const int64_t now_us = loop_.NowUs();
   const int64_t left_us = expires_us_ - now_us;
-  if (went_well) fetches_.pause_us = kShortestPauseUs;
-  const int64_t pause_us = std::min(fetches_.pause_us, source_.poll_us);
+  if (went_well) fetches_.backoff.Reset();
+  const int64_t pause_us =
+      std::min(went_well ? kShortestPauseUs : fetches_.backoff.NextUs(), source_.poll_us);
   fetches_.not_before_us = now_us + pause_us;
-  if (!went_well) fetches_.pause_us = std::min(2 * fetches_.pause_us, kLongestPauseUs);
   if (left_us <= 0) {
     // With no token to save, a source that fails is asked again only when a call needs it.
     if (!fetches_.error) FetchAt(fetches_.not_before_us);

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "base/backoff.h"
 #include "client/rpc/reply.h"
 #include "client/tokens/denial_watch.h"
 #include "jangada/options.h"
@@ -81,7 +82,7 @@ class TokenKeeper {
     Executor::TimerId timer = 0;
     int64_t timer_us = 0;
     int64_t not_before_us = 0;
-    int64_t pause_us = kShortestPauseUs;
+    Backoff backoff{kShortestPauseUs, kLongestPauseUs};
     std::optional<Error> error;  // of the last one
     int64_t failures = 0;        // in a row
   } fetches_;

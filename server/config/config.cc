@@ -430,7 +430,8 @@ std::vector<std::string> ConfigWarnings(const Config& config) {
   for (std::string& warning : ObjectStorageWarnings(config.object_storage)) {
     warnings.push_back(std::move(warning));
   }
-  if (IsLoopbackListenHost(config.peer.advertised->host)) return warnings;  // all nodes are on one machine
+  if (IsLoopbackListenHost(config.peer.advertised->host))
+    return warnings;  // all nodes are on one machine
   if (IsLoopbackListenHost(config.peer.listen.host)) {
     warnings.push_back("peer.listen: is " + config.peer.listen.ToString() +
                        ", where no other node reaches this one, though it advertises " +

@@ -309,10 +309,11 @@ void Coordinator::Propose(const Command& command, Callback<GroupError> done) {
   CHECK_LE(LevelOf(command), options_.metadata()->feature_level);
   Bytes payload = EncodeCommand(command);
   if (payload.size() > kMaxCommandBytes + kMaxGroupBytes) return done(GroupError::kTooLarge);
-  replica_.Append(raft::EntryType::kCommand, std::move(payload), 0,
-                  IfAlive([done = std::move(done)](const Result<Proposed>& proposed) mutable {
-                    done(proposed.ok() ? GroupError::kNone : ErrorOf(proposed.error()));
-                  }));
+  replica_.Append(
+      raft::EntryType::kCommand, std::move(payload), 0,
+      lifetime_.Guard([done = std::move(done)](const Result<Proposed>& proposed) mutable {
+        done(proposed.ok() ? GroupError::kNone : ErrorOf(proposed.error()));
+      }));
 }
 
 // ---- time ----

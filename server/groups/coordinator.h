@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/random.h"
 #include "base/workers.h"
 #include "server/groups/assigned_topics.h"
@@ -220,15 +221,6 @@ class Coordinator final : public ReplicatedLog {
   bool WasUsedWithin(const std::string& group, int64_t ms) const;
   void DropDeletedTopics();
 
-  /// A completion that is dropped if the coordinator is gone.
-  template <class F>
-  auto IfAlive(F function) {
-    return [alive = std::weak_ptr<bool>(life_),
-            function = std::move(function)](auto&&... args) mutable {
-      if (!alive.expired()) function(std::forward<decltype(args)>(args)...);
-    };
-  }
-
   CoordinatorOptions options_;
 
   // Constant after construction.
@@ -263,7 +255,7 @@ class Coordinator final : public ReplicatedLog {
   std::map<uint64_t, StableRead> stable_reads_;
   uint64_t last_stable_read_ = 0;
 
-  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   Replica replica_;  // last: it calls the machine, which uses all of the above
 };
 

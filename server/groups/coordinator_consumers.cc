@@ -49,9 +49,9 @@ void Coordinator::Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> 
       return MatchPatterns({query}, *metadata).front();
     };
     return RunAside(options_.workers, CallerKeyOf(caller), context_.executor, std::move(match),
-                    [this, caller, alive = std::weak_ptr<bool>(life_), request = std::move(request),
+                    [this, caller, lifetime = lifetime_.watch(), request = std::move(request),
                      done = std::move(done)](PatternMatch matched) mutable {
-                      if (alive.expired()) return done({GroupError::kNotCoordinator});
+                      if (lifetime.has_ended()) return done({GroupError::kNotCoordinator});
                       matching_.Remove(caller, 1);
                       request.match = std::move(matched);
                       Reconcile(std::move(request), std::move(done));
@@ -80,8 +80,8 @@ void Coordinator::MatchAgain(const std::string& id, const Live& live) {
   RunAside(
       options_.workers, CallerKeyOf(live.owner), context_.executor,
       [queries, metadata = options_.metadata()] { return MatchPatterns(*queries, *metadata); },
-      IfAlive([this, id, queries,
-               incarnation = live.incarnation](const std::vector<PatternMatch>& matches) {
+      lifetime_.Guard([this, id, queries,
+                       incarnation = live.incarnation](const std::vector<PatternMatch>& matches) {
         const auto found = live_.find(id);
         if (found == live_.end() || found->second.incarnation != incarnation) return;
         found->second.consumers->OnMatched(*queries, matches, Now(found->second.owner));

@@ -166,8 +166,8 @@ void Coordinator::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
   if (const GroupError error = CheckGroup(request.group); error != GroupError::kNone) {
     return done({.error = error, .offsets = {}});
   }
-  replica_.ReadBarrier(IfAlive([this, request = std::move(request),
-                                done = std::move(done)](const Status& confirmed) mutable {
+  replica_.ReadBarrier(lifetime_.Guard([this, request = std::move(request),
+                                        done = std::move(done)](const Status& confirmed) mutable {
     if (!confirmed.ok()) {
       const bool moved = confirmed.error().code != ErrorCode::kUnavailable;
       return done(

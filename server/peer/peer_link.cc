@@ -13,8 +13,6 @@ namespace jangada::server {
 namespace {
 
 constexpr int64_t kHandshakeTimeoutUs = 2'000'000;
-constexpr int64_t kFirstBackoffUs = 20'000;
-constexpr int64_t kLongestBackoffUs = 500'000;  // a peer that returns is connected within a second
 constexpr int64_t kRefusedBackoffUs = 1'000'000;
 /// A stream that lived this long is dialed again at once; one that breaks faster waits its backoff.
 constexpr int64_t kStableUs = 1'000'000;
@@ -270,10 +268,10 @@ void PeerLink::OnLost(ConnectionClass kind, const grpc::Status& status) {
       live->Cancel();
   }
   if (context_.executor.NowUs() - connection.connected_at_us >= kStableUs) {
-    connection.backoff_us = 0;
+    connection.backoff.Reset();
     Dial(kind);  // at once: a refusal tells that the process is gone
   } else {
-    DialLater(kind, TakeBackoff(connection));
+    DialLater(kind, connection.backoff.NextUs());
   }
   context_.sink.OnPeerUnreachable(peer_, false);
 }
@@ -297,7 +295,7 @@ void PeerLink::OnDialFailed(ConnectionClass kind, const grpc::Status& status) {
   if (failed.again) {
     Dial(kind);
   } else {
-    DialLater(kind, connection.refused ? kRefusedBackoffUs : TakeBackoff(connection));
+    DialLater(kind, connection.refused ? kRefusedBackoffUs : connection.backoff.NextUs());
   }
   if (kind == ConnectionClass::kControl) context_.sink.OnPeerUnreachable(peer_, failed.gone);
 }
@@ -307,11 +305,6 @@ void PeerLink::DialLater(ConnectionClass kind, int64_t delay_us) {
     self->state(kind).redial_timer = 0;
     self->Dial(kind);
   });
-}
-
-int64_t PeerLink::TakeBackoff(Connection& state) {
-  state.backoff_us = std::clamp(state.backoff_us * 2, kFirstBackoffUs, kLongestBackoffUs);
-  return state.backoff_us;
 }
 
 void PeerLink::SetUnavailable(std::string why) {

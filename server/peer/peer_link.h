@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/executor.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/peer/address_round.h"
@@ -59,6 +60,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   PeerTraffic traffic() const;
 
  private:
+  static constexpr int64_t kFirstBackoffUs = 20'000;
+  /// A peer that returns is connected within a second.
+  static constexpr int64_t kLongestBackoffUs = 500'000;
+
   struct Connection {
     explicit Connection(ConnectionClass kind) : outbox(OutboxBytes(kind)) {}
 
@@ -73,8 +78,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     bool connected = false;
     bool refused = false;  // by either side
     int64_t connected_at_us = 0;
-    int64_t backoff_us = 0;              // before the next dial
-    Executor::TimerId redial_timer = 0;  // 0 unless waiting to dial
+    Backoff backoff{kFirstBackoffUs, kLongestBackoffUs};  // before the next dial
+    Executor::TimerId redial_timer = 0;                   // 0 unless waiting to dial
     Executor::TimerId handshake_timer = 0;
   };
 
@@ -92,7 +97,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void SetUnavailable(std::string why);
   void SetStream(ConnectionClass kind, std::shared_ptr<PeerStream> stream);
   std::shared_ptr<PeerStream> stream(ConnectionClass kind) const;
-  int64_t TakeBackoff(Connection& state);
 
   Connection& state(ConnectionClass kind) const { return *connections_[static_cast<size_t>(kind)]; }
   std::string Where(const Endpoint& address) const;  // "node 3 at 10.0.0.3:6092"

@@ -165,10 +165,9 @@ void Coordinator::ProposeRaising(Raising command, Judged done) {
                                         : kept->producer.epoch >= kLastEpoch;
   if (!needs_id) return Propose(std::move(command), std::move(done));
   options_.host->AllotProducerId(
-      options_.replica.group,
-      [this, alive = std::weak_ptr<bool>(life_), command = std::move(command),
-       done = std::move(done)](const Result<int64_t>& allotted) mutable {
-        if (alive.expired() || !allotted.ok()) {
+      options_.replica.group, [this, lifetime = lifetime_.watch(), command = std::move(command),
+                               done = std::move(done)](const Result<int64_t>& allotted) mutable {
+        if (lifetime.has_ended() || !allotted.ok()) {
           return done(Error{ErrorCode::kUnavailable, "no producer id can be had now; try again"});
         }
         command.subject.spare_producer_id = *allotted;
@@ -179,11 +178,11 @@ void Coordinator::ProposeRaising(Raising command, Judged done) {
 void Coordinator::Propose(const Command& command, Judged done) {
   std::string id(IdsOf(command).front());
   replica_.Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
-                  [this, alive = std::weak_ptr<bool>(life_), id = std::move(id),
+                  [this, lifetime = lifetime_.watch(), id = std::move(id),
                    done = std::move(done)](const Result<Proposed>& proposed) mutable {
                     if (!proposed.ok()) return done(proposed.error());
                     // A checkpoint may have brought what the command did.
-                    if (alive.expired() || last_verdict_.first != proposed->position.index) {
+                    if (lifetime.has_ended() || last_verdict_.first != proposed->position.index) {
                       return done(Moved());
                     }
                     if (!last_verdict_.second.ok()) return done(last_verdict_.second.error());
@@ -192,10 +191,10 @@ void Coordinator::Propose(const Command& command, Judged done) {
 }
 
 void Coordinator::Read(std::string transactional_id, Judged done) {
-  replica_.ReadBarrier([this, alive = std::weak_ptr<bool>(life_), id = std::move(transactional_id),
+  replica_.ReadBarrier([this, lifetime = lifetime_.watch(), id = std::move(transactional_id),
                         done = std::move(done)](const Status& leads) mutable {
     if (!leads.ok()) return done(leads.error());
-    if (alive.expired() || markers_ == nullptr) return done(Moved());
+    if (lifetime.has_ended() || markers_ == nullptr) return done(Moved());
     done(table_.Find(id));
   });
 }

@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/groups/time_in_service.h"
 #include "server/replication/replicated_log.h"
@@ -169,7 +170,7 @@ class Coordinator final : public ReplicatedLog {
   Executor::TimerId tick_timer_ = 0;  // set while any transaction is open or deferred
   int64_t oldest_open_us_ = 0;        // at the last tick
 
-  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   Replica replica_;  // last: it calls the machine, which uses all of the above
 };
 

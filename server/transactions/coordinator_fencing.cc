@@ -50,13 +50,13 @@ void Coordinator::FenceIfRestored() {
 }
 
 void Coordinator::ProposeFence(int64_t delay_us) {
-  context_.executor.After(delay_us, [this, alive = std::weak_ptr<bool>(life_)] {
-    if (alive.expired() || !replica_.IsReadyLeader() || !MustFence()) return;
+  context_.executor.After(delay_us, lifetime_.Guard([this] {
+    if (!replica_.IsReadyLeader() || !MustFence()) return;
     replica_.Append(raft::EntryType::kCommand, EncodeCommand(FenceCommand{restored_cluster_}), 0,
-                    [this, alive](const Result<Proposed>& proposed) {
-                      if (!alive.expired() && !proposed.ok()) ProposeFence(kFenceAgainUs);
-                    });
-  });
+                    lifetime_.Guard([this](const Result<Proposed>& proposed) {
+                      if (!proposed.ok()) ProposeFence(kFenceAgainUs);
+                    }));
+  }));
 }
 
 void Coordinator::OnFenced() {

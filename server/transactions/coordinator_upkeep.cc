@@ -89,11 +89,10 @@ void Coordinator::DeferMarkers() {
 void Coordinator::TimeOut(const std::string& transactional_id, TransactionNumber number) {
   if (!timing_out_.insert(transactional_id).second) return;
   AbortOngoing(transactional_id, number,
-               [this, alive = std::weak_ptr<bool>(life_), transactional_id](const Status& aborted) {
-                 if (alive.expired()) return;
+               lifetime_.Guard([this, transactional_id](const Status& aborted) {
                  timing_out_.erase(transactional_id);
                  if (aborted.ok()) ++decisions_.transactions_timed_out;
-               });
+               }));
 }
 
 // ---- idle ids ----

@@ -35,14 +35,13 @@ void DeferredMarkers::SendOne(const Decided& decided, GroupId participant) {
               .number = decided.transaction.number,
               .commit = decided.commit,
               .coordinator_epoch = coordinator_epoch_},
-             [this, alive = std::weak_ptr<bool>(life_), key](bool ended) {
-               if (alive.expired()) return;
+             lifetime_.Guard([this, key](bool ended) {
                if (ended) {
                  sent_[key] = State::kCommitted;
                } else {
                  sent_.erase(key);
                }
-             });
+             }));
 }
 
 DeferCommand DeferredMarkers::Progress(size_t most) const {

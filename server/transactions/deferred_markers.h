@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/transactions/transaction_table.h"
 
 namespace jangada::server::transactions {
@@ -39,7 +40,7 @@ class DeferredMarkers {
 
   std::map<Key, State> sent_;
   int64_t next_round_us_ = 0;
-  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace jangada::server::transactions

@@ -6,9 +6,6 @@
 namespace jangada::server::transactions {
 namespace {
 
-constexpr int64_t kFirstBackoffUs = 10'000;
-constexpr int64_t kMaxBackoffUs = 250'000;
-
 /// Removes those that `is_over`, and answers them.
 template <class Waiting, class IsOver>
 void Answer(std::vector<Waiting>& waiting, IsOver is_over, const Status& answer) {
@@ -60,7 +57,7 @@ void MarkerSender::SendNext(Lines::iterator line) {
                      .coordinator_epoch = coordinator_epoch_};
     state.missing = {transaction.participants.begin(), transaction.participants.end()};
     state.sending_since_us = context_.executor.NowUs();
-    state.backoff_us = kFirstBackoffUs;
+    state.backoff.Reset();
     for (const GroupId participant : transaction.participants) Send(id, state.sending, participant);
     break;
   }
@@ -71,11 +68,11 @@ void MarkerSender::SendNext(Lines::iterator line) {
 
 void MarkerSender::Send(const std::string& transactional_id, const TransactionEnd& end,
                         GroupId participant) {
-  context_.calls.End(context_.group, participant, end,
-                     [this, alive = std::weak_ptr<bool>(life_), transactional_id,
-                      number = end.number, participant](bool ended) {
-                       if (!alive.expired()) OnAnswer(transactional_id, number, participant, ended);
-                     });
+  context_.calls.End(
+      context_.group, participant, end,
+      lifetime_.Guard([this, transactional_id, number = end.number, participant](bool ended) {
+        OnAnswer(transactional_id, number, participant, ended);
+      }));
 }
 
 void MarkerSender::OnAnswer(const std::string& transactional_id, TransactionNumber number,
@@ -92,9 +89,8 @@ void MarkerSender::OnAnswer(const std::string& transactional_id, TransactionNumb
   }
   line.failed.push_back(participant);
   if (line.timer != 0) return;
-  line.timer = context_.executor.After(line.backoff_us, [this, &id = found->first, &line] {
+  line.timer = context_.executor.After(line.backoff.NextUs(), [this, &id = found->first, &line] {
     line.timer = 0;
-    line.backoff_us = std::min(2 * line.backoff_us, kMaxBackoffUs);
     for (const GroupId again : std::exchange(line.failed, {})) Send(id, line.sending, again);
   });
 }

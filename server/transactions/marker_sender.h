@@ -14,7 +14,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/executor.h"
+#include "base/lifetime.h"
 #include "server/transactions/transaction_table.h"
 
 namespace jangada::server::transactions {
@@ -61,6 +63,9 @@ class MarkerSender {
   std::vector<GroupId> Missing(std::string_view transactional_id, const Decided& decided) const;
 
  private:
+  static constexpr int64_t kFirstBackoffUs = 10'000;
+  static constexpr int64_t kMaxBackoffUs = 250'000;
+
   struct Waiting {
     TransactionNumber through;
     int64_t deadline_us = 0;
@@ -74,7 +79,7 @@ class MarkerSender {
     std::set<GroupId> missing;
     std::vector<GroupId> failed;  // of those; `timer` sends their markers again
     Executor::TimerId timer = 0;
-    int64_t backoff_us = 0;
+    Backoff backoff{kFirstBackoffUs, kMaxBackoffUs};
     std::vector<Waiting> waiting;
   };
   using Lines = std::map<std::string, Line, std::less<>>;
@@ -93,7 +98,7 @@ class MarkerSender {
   // 1. For each missing participant one call is under way, or it is among the failed ones.
   // 2. While participants are missing, `sending` is a decided transaction of the table.
   Lines lines_;
-  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace jangada::server::transactions

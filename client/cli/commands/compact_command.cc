@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/erasing_changes.h"
 #include "client/cli/context.h"
@@ -49,7 +50,8 @@ Result<std::vector<int32_t>> AwaitPasses(const Context& context, const TopicView
   Progress bar(context.output);
   int32_t permille = 0;  // partitions shrink as they are cleaned, but the bar never goes back
   int64_t all_led_us = NowUs();
-  for (int64_t pause_us = kFirstPauseUs;; pause_us = std::min(2 * pause_us, kLongestPauseUs)) {
+  Backoff backoff(kFirstPauseUs, kLongestPauseUs);
+  for (;;) {
     TRY_ASSIGN(const auto states, context.client.DescribePartitions({topic}, context.timeout_ms));
     TRY_ASSIGN(const TopicView now, TopicNamed(context, topic));
     if (now.id != asked.id) {
@@ -68,7 +70,7 @@ Result<std::vector<int32_t>> AwaitPasses(const Context& context, const TopicView
     }
     permille = std::max(permille, progress.permille);
     if (bar.Due()) bar.Show(BarOf(permille, progress.partitions_done, std::ssize(clean_points)));
-    if (!stop.WaitFor(pause_us)) {
+    if (!stop.WaitFor(backoff.NextUs())) {
       return Error{ErrorCode::kInternal, "stopped waiting; the nodes go on compacting"};
     }
   }

@@ -153,7 +153,8 @@ class Join {
                      member.host + "` on its machine");
     }
     if (!options_.host.empty()) return ListenersAt(config_, options_.host);
-    if (!IsLoopbackListenHost(config_.Address("peer.advertised").host)) return ConfigFile::Options();
+    if (!IsLoopbackListenHost(config_.Address("peer.advertised").host))
+      return ConfigFile::Options();
     TRY_ASSIGN(const std::string host, OwnHostTowards(peer));
     return ListenersAt(config_, host);
   }

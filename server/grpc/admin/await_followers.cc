@@ -4,11 +4,14 @@
 #include <memory>
 #include <utility>
 
+#include "base/backoff.h"
 #include "server/cluster/inspection.h"
 #include "server/grpc/call/timer.h"
 
 namespace jangada::server::grpc_api {
 namespace {
+
+constexpr int64_t kFirstLookPauseUs = 2'000;
 
 struct FollowerWait {
   Broker& broker;
@@ -16,7 +19,7 @@ struct FollowerWait {
   uint64_t goal = 0;
   TimePoint deadline;
   Callback<PartitionView> done;
-  int64_t pause_us = 2'000;  // doubles with each look
+  Backoff backoff;
 };
 
 void LookAtFollowers(const std::shared_ptr<FollowerWait>& wait) {
@@ -27,8 +30,7 @@ void LookAtFollowers(const std::shared_ptr<FollowerWait>& wait) {
   }
   const int64_t left_us = MicrosUntil(wait->deadline);
   if (!is_awaited || left_us <= 0) return wait->done(std::move(wait->view));
-  const int64_t pause_us = std::exchange(wait->pause_us, 2 * wait->pause_us);
-  RunAfter(std::min(pause_us, left_us), [wait] {
+  RunAfter(std::min(wait->backoff.NextUs(), left_us), [wait] {
     wait->broker.DescribePartition(wait->view.where, [wait](Result<PartitionView> next) {
       const bool still_leads = next.ok() && next->from_leader && next->group == wait->view.group;
       if (!still_leads) return wait->done(std::move(wait->view));
@@ -43,11 +45,13 @@ void LookAtFollowers(const std::shared_ptr<FollowerWait>& wait) {
 void AwaitFollowers(Broker& broker, PartitionView first, int64_t patience_us,
                     Callback<PartitionView> done) {
   const uint64_t goal = FurthestIndex(first);
-  LookAtFollowers(std::make_shared<FollowerWait>(FollowerWait{.broker = broker,
-                                                              .view = std::move(first),
-                                                              .goal = goal,
-                                                              .deadline = AfterNow(patience_us),
-                                                              .done = std::move(done)}));
+  LookAtFollowers(
+      std::make_shared<FollowerWait>(FollowerWait{.broker = broker,
+                                                  .view = std::move(first),
+                                                  .goal = goal,
+                                                  .deadline = AfterNow(patience_us),
+                                                  .done = std::move(done),
+                                                  .backoff = {kFirstLookPauseUs, patience_us}}));
 }
 
 }  // namespace jangada::server::grpc_api

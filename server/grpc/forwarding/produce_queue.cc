@@ -169,7 +169,7 @@ void ProduceQueue::JudgeFailed() {
   }
   if (!retrying) return;
   backing_off_ = true;
-  RunAfter(backoff_.Next(), [self = shared_from_this()] {
+  RunAfter(backoff_.NextUs(), [self = shared_from_this()] {
     {
       const std::lock_guard lock(self->mutex_);
       self->backing_off_ = false;

@@ -21,6 +21,8 @@
 #include <mutex>
 #include <optional>
 
+#include "base/backoff.h"
+#include "server/broker/limits.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/forwarding/forwarded_produce.h"
 #include "server/grpc/forwarding/forwarding_broker.h"
@@ -87,7 +89,7 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
   bool backing_off_ = false;  // a timer will go on
   bool sending_ = false;      // one thread at a time sends, so that the order holds
   bool answering_ = false;    // one thread at a time answers, so that the order holds
-  Backoff backoff_;
+  Backoff backoff_{kFirstBackoffUs, kMaxBackoffUs};
   // The way of the requests in flight; only the thread that sends changes it.
   std::optional<NodeId> way_to_;
   std::unique_ptr<ForwardedProduce> stream_;  // null: they go one at a time, or not elsewhere

@@ -1,5 +1,7 @@
 #include "server/grpc/forwarding/retry.h"
 
+#include "base/backoff.h"
+
 namespace jangada::server::grpc_api {
 namespace {
 
@@ -20,7 +22,7 @@ class RetryLoop : public std::enable_shared_from_this<RetryLoop> {
   void OnAttempted(const Status& status) {
     if (status.ok()) return Finish(status);
     const ErrorCode code = status.error().code;
-    const int64_t wait_us = backoff_.Next();
+    const int64_t wait_us = backoff_.NextUs();
     // No attempt begins after the deadline, so the client learns the reason in time.
     if (wait_us >= scope_.MicrosLeft() || !MayRetry(code, scope_, began_, idempotent_)) {
       return Finish(FinalError(Explained(status.error()), fate_unknown_));
@@ -45,7 +47,7 @@ class RetryLoop : public std::enable_shared_from_this<RetryLoop> {
   Callback<Callback<Status>> attempt_;
   Callback<Status> done_;
   bool fate_unknown_ = false;  // of some attempt so far
-  Backoff backoff_;
+  Backoff backoff_{kFirstBackoffUs, kMaxBackoffUs};
 };
 
 }  // namespace

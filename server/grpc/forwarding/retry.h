@@ -26,16 +26,6 @@ inline bool FateUnknown(ErrorCode code) {
   return code == ErrorCode::kTimeout || code == ErrorCode::kShuttingDown;
 }
 
-/// The waits between the attempts of one call.
-class Backoff {
- public:
-  int64_t Next() { return std::exchange(next_us_, std::min(next_us_ * 2, kMaxBackoffUs)); }
-  void Reset() { next_us_ = kFirstBackoffUs; }
-
- private:
-  int64_t next_us_ = kFirstBackoffUs;
-};
-
 /// Whether another attempt follows one that failed with `code`. The call began at `began`.
 bool MayRetry(ErrorCode code, const CallScope& scope, TimePoint began, bool idempotent);
 
