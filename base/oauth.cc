@@ -36,6 +36,10 @@ int64_t LifetimeMsIn(const json& answer) {
   return seconds > 0 ? static_cast<int64_t>(std::min(seconds, kMaxLifetimeSeconds) * 1000) : 0;
 }
 
+std::string DiscoveryUrl(const std::string& issuer) {
+  return issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration";
+}
+
 bool MayPass(int status) { return status >= 500 || status == 408 || status == 429; }
 
 Error WrongStatus(const std::string& url, int status) {
@@ -54,12 +58,14 @@ Result<std::string> GetDocument(const std::string& url, const http::Settings& se
 }
 
 Result<Endpoints> Discover(const std::string& issuer, const http::Settings& settings) {
-  const std::string url =
-      issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration";
-  TRY_ASSIGN(const std::string text, GetDocument(url, settings));
+  TRY_ASSIGN(const std::string text, GetDocument(DiscoveryUrl(issuer), settings));
+  return ReadDiscoveryDocument(issuer, text);
+}
+
+Result<Endpoints> ReadDiscoveryDocument(const std::string& issuer, std::string_view text) {
   const json document = json::parse(text, nullptr, /*allow_exceptions=*/false);
   const std::string named = TextIn(document, "issuer");
-  if (named.empty()) return Invalid(Quoted(url) + " is no discovery document");
+  if (named.empty()) return Invalid(Quoted(DiscoveryUrl(issuer)) + " is no discovery document");
   if (named != issuer) {
     return Invalid("the provider at " + Quoted(issuer) + " calls itself '" + Quoted(named) +
                    "'; give exactly that as the issuer");
@@ -88,6 +94,10 @@ Result<http::Reply> Post(const std::string& url, const Client& client, http::For
 Result<TokenAnswer> RequestToken(const std::string& url, const Client& client, http::Form grant,
                                  const http::Settings& settings) {
   TRY_ASSIGN(const http::Reply reply, Post(url, client, std::move(grant), settings));
+  return ReadTokenAnswer(url, reply);
+}
+
+Result<TokenAnswer> ReadTokenAnswer(const std::string& url, const http::Reply& reply) {
   const json body = json::parse(reply.body, nullptr, /*allow_exceptions=*/false);
   TokenAnswer answer;
   answer.error = TextIn(body, "error");

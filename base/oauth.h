@@ -29,6 +29,9 @@ struct Endpoints {
 /// kUnavailable: no answer, or one that may pass. kInvalidArgument: this is no such issuer.
 Result<Endpoints> Discover(const std::string& issuer, const http::Settings& settings);
 
+/// The part of Discover that reads the document. Pure.
+Result<Endpoints> ReadDiscoveryDocument(const std::string& issuer, std::string_view text);
+
 /// The body of a 200; errors as Discover's.
 Result<std::string> GetDocument(const std::string& url, const http::Settings& settings);
 
@@ -54,6 +57,9 @@ struct TokenAnswer {
 /// `grant`: grant_type and what belongs to it. Errors as Discover's.
 Result<TokenAnswer> RequestToken(const std::string& url, const Client& client, http::Form grant,
                                  const http::Settings& settings);
+
+/// The part of RequestToken that reads the reply from `url`. Pure.
+Result<TokenAnswer> ReadTokenAnswer(const std::string& url, const http::Reply& reply);
 
 /// Whether the text can be a bearer token (RFC 6750, section 2.1) of at most kMaxTokenBytes.
 bool IsBearerToken(std::string_view text);
