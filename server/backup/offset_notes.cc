@@ -1,6 +1,7 @@
 #include "server/backup/offset_notes.h"
 
 #include <utility>
+#include <variant>
 
 #include "base/crc32c.h"
 
@@ -35,6 +36,14 @@ void OffsetNotes::Write(GroupId group, const groups::Coordinator& coordinator, i
   }
   for (const auto& [name, crc] : before) note.add_groups()->set_name(name);
   if (names_all || note.groups_size() > 0) *directory->add_offsets() = std::move(note);
+}
+
+Result<groups::CommitCommand> DecodeOffsets(const TailDirectory::ConsumerGroup& group) {
+  if (group.offsets().empty()) return groups::CommitCommand();
+  Result<groups::Command> decoded = groups::DecodeCommand(group.offsets());
+  auto* commit = decoded.ok() ? std::get_if<groups::CommitCommand>(&*decoded) : nullptr;
+  if (commit != nullptr) return std::move(*commit);
+  return Error{ErrorCode::kDataCorrupt, "a group's offsets in the backup cannot be decoded"};
 }
 
 }  // namespace jangada::server::backup

@@ -28,4 +28,7 @@ class OffsetNotes {
   std::map<std::string, uint32_t> noted_;  // a CRC of each group's offsets
 };
 
+/// The offsets that a note has of a group; none if the group was deleted. kDataCorrupt.
+Result<groups::CommitCommand> DecodeOffsets(const TailDirectory::ConsumerGroup& group);
+
 }  // namespace jangada::server::backup

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 
 #include "base/gather.h"
+#include "server/backup/offset_notes.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -34,9 +34,9 @@ void KeepWithinLogs(const RestorePoint& point, const TopicInfo& topic,
 void AddCommands(const RestorePoint& point, const TailDirectory::ConsumerGroup& group,
                  const groups::CommitCommand& blank, const groups::KeptGroup* present,
                  std::vector<groups::Command>* commands) {
-  Result<groups::Command> decoded = groups::DecodeCommand(group.offsets());
-  auto* former = decoded.ok() ? std::get_if<groups::CommitCommand>(&*decoded) : nullptr;
-  if (former == nullptr) return;
+  Result<groups::CommitCommand> former = DecodeOffsets(group);
+  // The point names such a group among its faults, and the operator has chosen to skip those.
+  if (!former.ok() || former->topics.empty()) return;
   if (present == nullptr && !group.owner().empty()) {
     commands->emplace_back(groups::SetOwner{group.name(), blank.at_ms, group.owner()});
   }

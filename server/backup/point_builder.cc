@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <limits>
 #include <ranges>
+#include <string>
 #include <utility>
+
+#include "server/backup/offset_notes.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -18,7 +21,24 @@ bool WasReplaced(uint64_t term, int64_t term_ms, const Claim& claim, int64_t cla
   return term > 0 && claim.term > term && term_ms - claim_ms <= kReplacedLeaderMs;
 }
 
+RestorePoint::Fault UndecodableState(const PointQuery& query, const std::string& what) {
+  return {bucket::TailsFolder(query.backup, query.generation) + "*",
+          "has " + what + " that cannot be decoded"};
+}
+
 }  // namespace
+
+void FindUndecodableStates(RestorePoint* point) {
+  const bool has_queues = std::ranges::all_of(point->partitions, [](const auto& partition) {
+    return partition.second.backup->DecodeQueues().ok();
+  });
+  if (!has_queues) point->faults.push_back(UndecodableState(point->query, "a state of queues"));
+  const bool has_offsets = std::ranges::all_of(point->offsets, [](const auto& shard) {
+    return std::ranges::all_of(shard.second,
+                               [](const auto& group) { return DecodeOffsets(group.second).ok(); });
+  });
+  if (!has_offsets) point->faults.push_back(UndecodableState(point->query, "a group's offsets"));
+}
 
 int64_t PointBuilder::Notes::start() const {
   return std::max(log_start_offset, chunks ? chunks->index().end_offset : 0);
@@ -182,6 +202,8 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
   }
   if (!notes.chunks && !note.chunks().empty()) {
     notes.chunks = bucket::BucketState::Decode(note.chunks());
+    if (!notes.chunks)
+      point_.faults.push_back(UndecodableState(point_.query, "an index of chunks"));
   }
   if (note.has_piece()) notes.AddPiece(note.piece(), date_ms);
 }
@@ -218,7 +240,8 @@ PartitionPoint PointBuilder::PointOf(const Group& group) const {
   backup.end_offset = backup.chunks.index().end_offset;
   backup.clean_point = std::min(notes.clean_point, backup.end_offset);
   // The backup began after the positions were to be taken: its first ones must do.
-  backup.queues = group.position.queues.value_or(group.position.is_found ? "" : group.later_queues);
+  backup.queue_states =
+      group.position.queues.value_or(group.position.is_found ? "" : group.later_queues);
   const bool has_pieces =
       notes.empty_at == 0 && notes.pieces_from >= 0 && notes.pieces_end > backup.end_offset;
   const bool pieces_follow = has_pieces && notes.pieces_from <= backup.end_offset;

@@ -94,4 +94,8 @@ class PointBuilder {
   std::set<std::pair<NodeId, int64_t>> expected_;  // tails that a later one names as its previous
 };
 
+/// Adds a fault to the point if it has queues or offsets that cannot be decoded. So a plan names
+/// them, and a restore goes on without them only with --skip-damaged.
+void FindUndecodableStates(RestorePoint* point);
+
 }  // namespace jangada::server::backup

@@ -133,7 +133,10 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
   /// The first pass only finds the date from which the positions are taken.
   void EndPass() {
     builder_->Finish();
-    if (query().positions_ms) return done_(std::make_shared<const RestorePoint>(std::move(pass_)));
+    if (query().positions_ms) {
+      FindUndecodableStates(&pass_);
+      return done_(std::make_shared<const RestorePoint>(std::move(pass_)));
+    }
     const int64_t complete_ms = pass_.complete_ms > 0 ? pass_.complete_ms : pass_.newest_ms;
     point_.query.positions_ms =
         std::max<int64_t>(0, complete_ms - context_.bucket.tuning().positions_margin_ms);

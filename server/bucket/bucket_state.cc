@@ -70,8 +70,9 @@ void BucketState::AddChunk(const BucketCommand& command, const Extent& chunk,
 }
 
 void BucketState::EndRestore(const BucketCommand& command, const LogPoints& log) {
-  if (is_restored_) return;
-  *this = Decode(command.chunks).value_or(BucketState());
+  std::optional<BucketState> restored = Decode(command.chunks);
+  if (is_restored_ || !restored) return;
+  *this = *std::move(restored);
   if (index_.end_offset > log.high_watermark) index_ = {};
   index_.clean_point = index_.delete_horizon = 0;  // the log's points begin again
   rewrite_.reset();

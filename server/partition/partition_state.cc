@@ -249,13 +249,19 @@ void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& com
 void PartitionState::ApplyBucket(raft::Term term, const bucket::BucketCommand& command) {
   const bool ends_restore =
       command.kind == bucket::BucketCommand::Kind::kEndRestore && !chunks_.is_restored();
-  if (ends_restore) Trim({command.offset});
+  std::optional<queues::QueueStates> queues;
+  if (ends_restore) {
+    // Without its whole state the partition stays unrestored, and serves nobody.
+    queues = queues::QueueStates::Decode(command.queues, high_watermark_);
+    if (!queues || !bucket::BucketState::Decode(command.chunks)) return;
+    Trim({command.offset});
+  }
   chunks_.Apply(command, {.term = term,
                           .log_start_offset = log_start_offset_,
                           .high_watermark = high_watermark_,
                           .delete_horizon = compaction_.points().delete_horizon});
-  if (!ends_restore) return;
-  queues_ = queues::QueueStates::Decode(command.queues, high_watermark_).value_or(queues_);
+  if (!queues) return;
+  queues_ = *std::move(queues);
   // Their last batches may be lost, and they could never fill that hole in their sequence.
   producers_.Clear();
   // Whichever former epoch a consumer knows, its records end where the restored ones do.

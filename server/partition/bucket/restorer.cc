@@ -24,6 +24,15 @@ constexpr int64_t kThrottledPauseUs = 20'000;
 
 }  // namespace
 
+Result<queues::QueueStates> PartitionBackup::DecodeQueues() const {
+  if (queue_states.empty()) return queues::QueueStates();
+  std::optional<queues::QueueStates> states =
+      queues::QueueStates::Decode(queue_states, std::numeric_limits<int64_t>::max());
+  if (states) return *std::move(states);
+  return Error{ErrorCode::kDataCorrupt,
+               "the state of a partition's queues in the backup cannot be decoded"};
+}
+
 Restorer::~Restorer() {
   if (done_) End(Error{ErrorCode::kNotLeader, "the partition's leader has changed"});
 }
@@ -225,12 +234,16 @@ void Restorer::RepeatCleaning(const Next& next) {
 }
 
 void Restorer::ProposeEnd() {
-  const queues::QueueStates former =
-      queues::QueueStates::Decode(backup_->queues, std::numeric_limits<int64_t>::max())
-          .value_or(queues::QueueStates());
+  Result<queues::QueueStates> former = backup_->DecodeQueues();
+  if (!former.ok()) {
+    if (!restore().skips_damaged) return End(former.error());
+    log::Warn("the restore gives up the state of queues topic={} partition={}", core_.where().topic,
+              core_.where().partition);
+    former = queues::QueueStates();
+  }
   const queues::QueueStates queues =
-      former.Restored([this](uint64_t id) { return restore().QueueIdOf(id); },
-                      {backup_->log_start_offset, backup_->end_offset});
+      former->Restored([this](uint64_t id) { return restore().QueueIdOf(id); },
+                       {backup_->log_start_offset, backup_->end_offset});
   // A chunk that was given up must leave the backup, so the downloaded log is uploaded again.
   const bool keeps_chunks = !core_.options().restores_locally || !restore().skips_damaged;
   const bucket::BucketState chunks =

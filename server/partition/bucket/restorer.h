@@ -22,10 +22,13 @@ namespace jangada::server {
 struct PartitionBackup {
   bucket::BucketState chunks = {};  // trimmed to the log start offset
   int64_t log_start_offset = 0;
-  int64_t end_offset = 0;   // with the records of its tails
-  int64_t clean_point = 0;  // within its chunks
-  std::string queues = {};
-  bool ends_with_hole = false;  // the records behind its chunks were not to be uploaded
+  int64_t end_offset = 0;         // with the records of its tails
+  int64_t clean_point = 0;        // within its chunks
+  std::string queue_states = {};  // encoded; empty: it had no queue
+  bool ends_with_hole = false;    // the records behind its chunks were not to be uploaded
+
+  /// kDataCorrupt.
+  Result<queues::QueueStates> DecodeQueues() const;
 };
 
 class Restorer {

@@ -207,8 +207,8 @@ QueueStates QueueStates::Restored(const std::function<uint64_t(uint64_t)>& id_of
     queue.unfinished.Erase(lost);
     queue.dead.Erase(lost);
     queue.next = std::min(queue.next, log.end);
-    queue.dead_letter_batch
-        .reset();  // it names a group of the former cluster; the letters are sent again
+    // It names a group of the former cluster; the letters are sent again.
+    queue.dead_letter_batch.reset();
     restored.by_id_.emplace(id_of(id), std::move(queue));
   }
   restored.Trim(log.first, log.first);

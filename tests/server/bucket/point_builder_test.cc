@@ -1,6 +1,7 @@
 // Which leader's tails a restore point takes for a partition.
 #include "server/backup/point_builder.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -11,6 +12,9 @@
 
 namespace jangada::server::backup {
 namespace {
+
+using ::testing::Contains;
+using ::testing::HasSubstr;
 
 class PointOfTails : public ::testing::Test {
  protected:
@@ -93,7 +97,7 @@ TEST_F(PointOfTails, ThePositionsOfAReplacedLeaderDoNotCount) {
              {.date_ms = 100'000, .term = 1, .piece = {5, 10}, .needs_from_ms = 90'000},
              {.date_ms = 99'000, .term = 2, .piece = {0, 30}}});
   EXPECT_EQ(partition.backup->end_offset, 40);
-  EXPECT_EQ(partition.backup->queues, "99000");
+  EXPECT_EQ(partition.backup->queue_states, "99000");
   EXPECT_EQ(point_.repeats_from_ms, 99'000);
   EXPECT_TRUE(point_.reaches_floor);
 }
@@ -102,7 +106,7 @@ TEST_F(PointOfTails, ASuccessorsPositionsAreFoundLongBeforeTheNewestTail) {
   point_.query.positions_ms = 100'500;
   const PartitionPoint& partition =
       Build({{900'000, 2, {0, 40}}, {100'000, 1, {0, 10}}, {96'000, 2, {0, 30}}});
-  EXPECT_EQ(partition.backup->queues, "96000");
+  EXPECT_EQ(partition.backup->queue_states, "96000");
 }
 
 TEST_F(PointOfTails, ALaterTermFromLongBeforeDoesNotCount) {
@@ -117,7 +121,7 @@ TEST_F(PointOfTails, PositionsFromBeforeTheFirstTailKeepAllTails) {
 
 TEST_F(PointOfTails, WorkIsRepeatedFromTheTailThatGivesThePositions) {
   point_.query.positions_ms = 98'000;
-  EXPECT_EQ(Build({{100'000, 1, {10, 20}}, {95'000, 1, {0, 10}}}).backup->queues, "95000");
+  EXPECT_EQ(Build({{100'000, 1, {10, 20}}, {95'000, 1, {0, 10}}}).backup->queue_states, "95000");
   EXPECT_EQ(point_.repeats_from_ms, 95'000);
 }
 
@@ -126,7 +130,7 @@ TEST_F(PointOfTails, PositionsThatANodeNotedAfterAPauseDoNotCountForTheTailsDate
   const PartitionPoint& partition =
       Build({{.date_ms = 95'000, .term = 1, .piece = {10, 20}, .positions_late_ms = 4'000},
              {90'000, 1, {0, 10}}});
-  EXPECT_EQ(partition.backup->queues, "90000");
+  EXPECT_EQ(partition.backup->queue_states, "90000");
   EXPECT_EQ(point_.repeats_from_ms, 90'000);
 }
 
@@ -142,6 +146,16 @@ TEST_F(PointOfTails, ThePlanWarnsOfPartitionsThatAreNewerThanItsImage) {
                   plan.warnings(), [](const auto& one) { return one.ends_with("partitions: 1)"); }),
               next_group == kGroup ? 1 : 0);
   }
+}
+
+TEST_F(PointOfTails, StateThatCannotBeDecodedIsAFaultOfThePoint) {
+  const PartitionPoint& partition = Build({{100'000, 1, {0, 10}}});  // a date is no state of queues
+  EXPECT_EQ(partition.backup->DecodeQueues().error().code, ErrorCode::kDataCorrupt);
+  point_.offsets[GroupId(2)]["readers"].set_offsets("no offsets");
+  FindUndecodableStates(&point_);
+  const v1::RestorePlan plan = PlanOf(point_, {});
+  EXPECT_THAT(plan.warnings(), Contains(HasSubstr("a state of queues that cannot be decoded")));
+  EXPECT_THAT(plan.warnings(), Contains(HasSubstr("a group's offsets that cannot be decoded")));
 }
 
 TEST_F(PointOfTails, APartitionThatIsUploadedAgainLacksNoTail) {

@@ -146,7 +146,7 @@ void PointWatch::Judge(const Objects& objects, const Point& point) {
     // The model has not followed the last entries of a purged topic.
     if (model_.metadata().FindGroup(group) == nullptr) continue;
     JudgeRecords(objects, point, group);
-    const std::string& queues = partition.backup->queues;
+    const std::string& queues = partition.backup->queue_states;
     if (queues.empty()) continue;
     const std::map<std::string, int64_t>& states = model_.Of(group).queue_states;
     const auto state = states.find(queues);
