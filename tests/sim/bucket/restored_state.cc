@@ -162,8 +162,7 @@ Status RestoredPartition::JudgeQueue() {
     now = open.at(restore_.QueueIdOf(id));
     return "";
   }));
-  const queues::QueueStates former =
-      queues::QueueStates::Decode(backup_.queues, INT64_MAX).value_or(queues::QueueStates());
+  const queues::QueueStates former = backup_.DecodeQueues().value();
   const queues::QueueState then =
       former.all().contains(id) ? former.all().at(id) : queues::QueueState();
   for (int64_t offset = start_; offset < end_; ++offset) {
