@@ -40,6 +40,7 @@ packages=(
   kcat                                                                    # tests with a stock Kafka client
   e2fsprogs xfsprogs mount procps iproute2                                # crash tests, cluster.sh
   openssl                                                                 # tests: another authority's certificates
+  elfutils                                                                # tests: the stacks of a client that hangs
   zsh                                                                     # tests of its completion
   curl                                                                    # the README's tour
   nftables strace libfaketime librdkafka-dev                              # chaos.sh

@@ -46,6 +46,8 @@ rm -rf "$results"
 mkdir -p "$results"
 # A report a program of its own: the report tool counts single tests and finds the reasons of skips.
 export GTEST_OUTPUT="xml:$results/"
+# Each call of a client library that a test gave up on adds a line: tests/fixture/abandon.py.
+export JANGADA_ABANDONED_CALLS="$results/abandoned-calls.txt"
 # Makes a leak, a race or undefined behaviour fail the test that met it.
 export ASAN_OPTIONS="${ASAN_OPTIONS:-detect_leaks=1:abort_on_error=0}"
 export LSAN_OPTIONS="${LSAN_OPTIONS:-suppressions=$ROOT/tests/known-leaks.txt:print_suppressions=0}"

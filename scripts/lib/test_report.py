@@ -2,6 +2,7 @@
 
 ctest knows whole programs; a program that skipped one test still counts as passed there. This tool looks
 inside: with CI=true a skip is a failure unless its reason contains a line of the list of allowed skips.
+It also lists the calls that tests have abandoned, and counts each that was no library's fault as a failure.
 """
 
 import argparse
@@ -41,7 +42,7 @@ def read_gtest(path):
     return passed, failed, skipped
 
 
-def read_allowed(path):
+def read_lines(path):
     lines = path.read_text().splitlines() if path.exists() else []
     return [line.strip() for line in lines if line.strip() and not line.startswith("#")]
 
@@ -77,7 +78,7 @@ def main():
     options = parser.parse_args()
 
     passed, failed, skipped = collect(options.results)
-    allowed = read_allowed(options.allowed_skips)
+    allowed = read_lines(options.allowed_skips)
     strict = os.environ.get("CI") == "true"
     for name in failed:
         print(f"failed: {name}", *last_words(options.results / "ctest.xml", name), sep="\n  ")
@@ -87,6 +88,10 @@ def main():
               f"{'' if known else ' (not on the list tests/allowed-skips.txt)'}")
         if strict and not known:
             failed.append(name)
+    for line in read_lines(options.results / "abandoned-calls.txt"):
+        print(f"abandoned: {line}")
+        if not line.startswith("library:"):
+            failed.append(line)
     if passed + len(failed) == 0:
         print("no test ran", file=sys.stderr)
         return 1

@@ -1,13 +1,17 @@
 """Stock librdkafka for the tests of the backup: a reader that may never reset its offset, and producers."""
 
+import logging
+import logging.handlers
 import time
 from typing import Any, Self
 
 import confluent_kafka
 
-from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
+from tests.fixture.abandon import CLOSE_SECONDS, Hang, call_or_abandon
 from tests.fixture.backups import PATIENCE
 from tests.fixture.local_cluster import Cluster, wait_until
+
+NOTICE = 5  # the level at which librdkafka logs a request that has timed out
 
 
 def connection(cluster: Cluster) -> dict[str, Any]:
@@ -38,9 +42,13 @@ class Reader:
         self._error_offset = -1
         self.offsets: list[int] = []
         self.values: list[str] = []
+        self._log = logging.handlers.BufferingHandler(capacity=10_000)
+        logger = logging.Logger("librdkafka")
+        logger.addHandler(self._log)
         self.consumer = confluent_kafka.Consumer({
             **connection(cluster), "group.id": group or "unused", "enable.auto.commit": False, "check.crcs": True,
-            "auto.offset.reset": "error", "fetch.wait.max.ms": 100, "fetch.error.backoff.ms": 100, **(settings or {})})
+            "auto.offset.reset": "error", "fetch.wait.max.ms": 100, "fetch.error.backoff.ms": 100, "logger": logger,
+            "log_level": NOTICE, **(settings or {})})
         if group:
             self.consumer.subscribe([topic])
         else:
@@ -50,7 +58,11 @@ class Reader:
         return self
 
     def __exit__(self, *_: object) -> None:
+        """librdkafka gives up on a LeaveGroup after 5 s, and says so only in its log."""
         call_or_abandon(self.consumer.close, CLOSE_SECONDS)
+        for line in self._log.buffer:
+            if "Timed out LeaveGroupRequest in flight" in line.getMessage():
+                raise Hang(f"the node has not answered a leaving consumer: {line.getMessage()}")
 
     def poll(self, seconds: float = 0.1) -> None:
         """Takes at most one record. Raises the other errors that librdkafka shows to an application."""

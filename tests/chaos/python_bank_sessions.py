@@ -15,7 +15,7 @@ import confluent_kafka
 import jangada
 
 from tests.chaos.bank_check import PYTHON_BANK, Seen
-from tests.fixture.abandon import call_or_abandon
+from tests.fixture.abandon import send_offsets_or_abandon
 
 GROUP = "chaos-python-clerks"
 TRANSACTION_SECONDS = 20
@@ -201,8 +201,7 @@ class LibrdkafkaSession(Session):
         ends = {entry.partition: entry.offset + 1 for entry in self._uncopied}
         offsets = [confluent_kafka.TopicPartition(PYTHON_BANK.ledger, *end) for end in ends.items()]
         member = consumer.consumer_group_metadata()
-        if not call_or_abandon(lambda: self._producer.send_offsets_to_transaction(offsets, member, TRANSACTION_SECONDS),
-                               TRANSACTION_SECONDS + 5):
+        if not send_offsets_or_abandon(self._producer, offsets, member, TRANSACTION_SECONDS):
             raise Broken("BLOCKED: send_offsets_to_transaction has outlasted its timeout")
 
     def commit(self) -> str:

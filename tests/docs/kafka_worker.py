@@ -5,7 +5,7 @@ import sys
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Message, Producer
 
-from tests.fixture.abandon import call_or_abandon
+from tests.fixture.abandon import send_offsets_or_abandon
 
 TRANSACTION_SECONDS = 10
 
@@ -30,7 +30,7 @@ def book(consumer: Consumer, producer: Producer, payments: list[Message], name: 
     for payment in payments:
         producer.produce("ledger", json.dumps({**json.loads(payment.value() or b""), "worker": name}), payment.key())
     offsets, member = consumer.position(consumer.assignment()), consumer.consumer_group_metadata()
-    if not call_or_abandon(lambda: producer.send_offsets_to_transaction(offsets, member), TRANSACTION_SECONDS):
+    if not send_offsets_or_abandon(producer, offsets, member, TRANSACTION_SECONDS):
         return False
     while True:
         try:

@@ -9,7 +9,7 @@ import functools
 import itertools
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar
 
 import confluent_kafka
 import jangada
@@ -24,6 +24,7 @@ TRANSACTION_SECONDS = 900  # the longest that a node allows: a transaction stays
 # that it has seen. Its application gives up after so many seconds.
 SURVIVOR_PATIENCE = 5
 _instances = itertools.count()
+T = TypeVar("T")
 
 
 class Producer(abc.ABC):
@@ -94,7 +95,7 @@ class Producer(abc.ABC):
     def _commit(self) -> bool: ...
 
 
-def retry(call: Callable[[float], None], patience: Callable[[], float] = lambda: PATIENCE) -> None:
+def retry(call: Callable[[float], T], patience: Callable[[], float] = lambda: PATIENCE) -> T:
     """Repeats a transactional call of librdkafka while its error says so."""
     start = time.monotonic()
     while True:

@@ -75,6 +75,12 @@ class TestReportTest(unittest.TestCase):
         self.program("one_test", "run", GOOD, SKIPPED % "needs root, to mount a file system")
         self.assertEqual(self.report(ci=True), (0, "1 passed, 0 failed"))
 
+    def test_abandoned_calls_are_listed_and_a_hang_is_a_failure(self):
+        self.program("one_test", "run", GOOD)
+        (self.results / "abandoned-calls.txt").write_text("library: deadlocked\nhang: unexplained\n")
+        self.assertEqual(self.report(), (1, "1 passed, 1 failed"))
+        self.assertIn("abandoned: library: deadlocked\nabandoned: hang: unexplained\n", self.printed)
+
     def test_nothing_run_is_no_success(self):
         self.assertEqual(self.report()[0], 1)
 

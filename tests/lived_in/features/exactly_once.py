@@ -2,11 +2,10 @@
 
 import collections
 import contextlib
-import functools
 
 import confluent_kafka
 
-from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
+from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon, send_offsets_or_abandon
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE, ClientThread
 from tests.lived_in.connection import Connection
@@ -19,7 +18,7 @@ from tests.lived_in.readers import read_with_python
 
 INVOICES = "shop.invoices"
 NAME = "shop.invoicing"  # of the group and the transactional id
-OFFSETS_PATIENCE = 15  # seconds, after which the application abandons `send_offsets_to_transaction`
+REQUEST_SECONDS = 5  # the producer's timeout of a request, and of `send_offsets_to_transaction`
 
 
 class Invoicer:
@@ -31,7 +30,8 @@ class Invoicer:
 
     def _start_producer(self) -> None:
         """Aborts what the last one left open."""
-        self._producer = confluent_kafka.Producer({**self._connection.librdkafka(), "transactional.id": NAME})
+        self._producer = confluent_kafka.Producer({**self._connection.librdkafka(), "transactional.id": NAME,
+                                                   "socket.timeout.ms": 1000 * REQUEST_SECONDS})
         retry(self._producer.init_transactions)
 
     def _join(self) -> None:
@@ -65,8 +65,7 @@ class Invoicer:
         ends = {order.partition(): order.offset() + 1 for order in self._orders}
         offsets = [confluent_kafka.TopicPartition(ORDERS, partition, end) for partition, end in ends.items()]
         member = self._consumer.consumer_group_metadata()
-        send = functools.partial(self._producer.send_offsets_to_transaction, offsets, member)
-        if call_or_abandon(lambda: retry(send), OFFSETS_PATIENCE):
+        if retry(lambda _: send_offsets_or_abandon(self._producer, offsets, member, REQUEST_SECONDS)):
             retry(self._producer.commit_transaction)
         else:
             self._start_producer()
