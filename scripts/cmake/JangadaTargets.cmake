@@ -137,6 +137,7 @@ endfunction()
 # jangada_test(NAME SOURCES... LIBS libs... [TIMEOUT s] [LABELS ...]): one gtest executable, one ctest entry.
 # No SKIP_REGULAR_EXPRESSION: with it ctest counts a program that skipped one test as skipped even when
 # another of its tests failed. scripts/lib/test_report.py finds the skips in GoogleTest's own report.
+# Here and in jangada_python_test the timeout is also the test's COST, so that ctest starts the long tests first.
 function(jangada_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT;PRECOMPILED" "SOURCES;LIBS;LABELS;ENVIRONMENT" ${ARGN})
   if(NOT ARG_TIMEOUT)
@@ -150,7 +151,7 @@ function(jangada_test name)
   target_precompile_headers(${name} REUSE_FROM ${ARG_PRECOMPILED})
   add_test(NAME ${name} COMMAND ${name})
   math(EXPR timeout "${ARG_TIMEOUT} * ${JANGADA_TIMEOUT_FACTOR}")
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} COST ${ARG_TIMEOUT})
   set_property(GLOBAL APPEND PROPERTY JANGADA_TESTS ${name})
   if(ARG_LABELS)
     set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}")
@@ -180,7 +181,7 @@ function(jangada_python_test name)
   list(APPEND ARG_ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR} JANGADA_BIN=${ARG_BIN}
     "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
   add_test(NAME ${name} COMMAND ${ARG_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_FILE} ${ARG_ARGS})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
   if(ARG_LABELS)
     set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}")
   endif()

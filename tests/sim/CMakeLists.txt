@@ -37,7 +37,7 @@ if(JANGADA_ASAN)
   set(sim_test_seeds 60)
 endif()
 add_test(NAME sim_test COMMAND sim --seeds ${sim_test_seeds} --jobs 2)
-set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 1000)  # first: not beside real nodes
+set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 10000)  # first: not beside real nodes
 
 # Some worlds from far beyond those. Almost any change makes a seed draw another run, so none stands for a certain situation.
 foreach(seed 9072 2700058 2701031 81234750)
@@ -50,7 +50,7 @@ jangada_test(sim_pace_test SOURCES pace_test.cc LIBS jangada_sim)
 
 # Worlds in which every copy of some entries is damaged.
 add_test(NAME sim_last_copies_test COMMAND sim --last-copies --seeds ${sim_test_seeds})
-set_tests_properties(sim_last_copies_test PROPERTIES TIMEOUT 1500)
+set_tests_properties(sim_last_copies_test PROPERTIES TIMEOUT 1500 COST 600)
 
 # What clients saw is a history that another judge can read: nothing that the simulator knows beside it is needed.
 add_test(NAME sim_history_test COMMAND bash -c
@@ -77,7 +77,7 @@ foreach(canary_with_file ${canaries})
     COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py run --sim $<TARGET_FILE:sim_canary> --only ${canary}
       --jobs 2 --max-seeds 20)
   math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
-  set_tests_properties(sim_canary_${canary}_test PROPERTIES TIMEOUT ${timeout} PROCESSORS 2
+  set_tests_properties(sim_canary_${canary}_test PROPERTIES TIMEOUT ${timeout} PROCESSORS 2 COST 5000  # beside sim_test
     ENVIRONMENT JANGADA_TIMEOUT_FACTOR=${JANGADA_TIMEOUT_FACTOR})
 endforeach()
 add_executable(sim_canary ${canary_files} $<TARGET_OBJECTS:jangada_sim_main>)

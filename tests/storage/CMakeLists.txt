@@ -38,7 +38,7 @@ foreach(test log_store_contract rocks_crash rocks_damage rocks_version_check rea
   add_test(NAME ${test}_format1_test COMMAND ${test}_test --gtest_filter=-*/Mem.*:*OnceItRefuses*:*NoLongerAnswers
            --gtest_output=xml:${CMAKE_BINARY_DIR}/test-results/${test}_format1_test.xml)
   math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
-  set_tests_properties(${test}_format1_test PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1 TIMEOUT ${timeout})
+  set_tests_properties(${test}_format1_test PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1 TIMEOUT ${timeout} COST 300)
 endforeach()
 
 # They wait for thousands of syncs: scripts/test.sh --quick leaves them out.
