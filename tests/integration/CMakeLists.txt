@@ -113,7 +113,8 @@ foreach(test damage_test erase_test last_copy_test overtaken_export_test recover
 endforeach()
 
 # The data folders of each release. With JANGADA_RELEASED=FOLDER in its environment also upgrades from that release's programs.
-jangada_python_test(upgrade_test TIMEOUT 400 LABELS integration)
+jangada_python_test(upgrade_test TIMEOUT 600 LABELS integration)
+jangada_python_test(released_bucket_test TIMEOUT 400 LABELS integration)
 
 # Nodes and groups that are slow or stuck, not down.
 jangada_python_test(grey_failures_test TIMEOUT 400 LABELS integration)

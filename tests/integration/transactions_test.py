@@ -1,5 +1,5 @@
 """Transactions through the command line, at three real nodes: a file is written whole or not at all, and whoever holds
-readers back is named. Where JANGADA_RELEASED names the programs of a release without transactions, they read too."""
+readers back is named. Where JANGADA_RELEASED names the programs of a release, they read too."""
 
 import pathlib
 import signal
@@ -136,10 +136,8 @@ class TransactionsTest(ClusterCase):
         self.assertEqual(self.read(), sorted((lines("before", 100) + lines("after", 100)).splitlines()))
 
     @unittest.skipUnless(RELEASED, SKIP_REASON)
-    def test_a_released_reader_gets_what_precedes_a_transaction_and_then_a_sentence(self) -> None:
+    def test_a_released_reader_gets_a_transaction_or_else_what_precedes_it_and_a_sentence(self) -> None:
         usage = subprocess.check_output([RELEASED / "jangada", "consume", "--help"], text=True, timeout=PATIENCE)
-        if "--isolation" in usage:
-            self.skipTest("needs the programs of a release without transactions")
 
         def read() -> subprocess.CompletedProcess[str]:
             return subprocess.run([*self.cluster.command(programs=RELEASED), "consume", self.topic, "--partition", "0"],
@@ -149,8 +147,11 @@ class TransactionsTest(ClusterCase):
         self.assertEqual((ran.returncode, ran.stdout), (0, "plain\n"))
         self.do("produce", self.topic, "--partition", "0", "--value", "committed", "--transaction")
         ran = read()
-        self.assertEqual((ran.returncode, ran.stdout), (5, "plain\n"), ran.stderr)
-        self.assertRegex(ran.stderr, r"(?i)transaction.*(upgrade|isolation)")
+        if "--isolation" in usage:
+            self.assertEqual((ran.returncode, ran.stdout), (0, "plain\ncommitted\n"), ran.stderr)
+        else:
+            self.assertEqual((ran.returncode, ran.stdout), (5, "plain\n"), ran.stderr)
+            self.assertRegex(ran.stderr, r"(?i)transaction.*(upgrade|isolation)")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ released node and a new one replicate over TLS. Transactions are refused until a
          `fingerprint.txt` has the lines that `fingerprint` computes.
 756f17e  Store format 5, feature level 10, committed, aborted and open transactions, a compacted topic with tombstones,
          groups of both protocols, and a quota. `fingerprint.txt` as above.
+2c728e0  See released_bucket_test.py.
 
 These tests do not depend on the date. No topic of the folders has a retention by age, and the nodes run with AGELESS. The
 topics in the trash expire whatever the settings, so no test looks at them.
@@ -27,7 +28,7 @@ import unittest
 from typing import Any, Iterator
 
 from tests.fixture.closed_cluster import ClosedCluster
-from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, TRANSACTIONS_LEVEL, feature_level
+from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, TRANSACTIONS_LEVEL, feature_level, skip_for_old_release
 from tests.integration.cli_harness import Cli, harness
 
 DATA = pathlib.Path(__file__).with_name("released")
@@ -53,6 +54,11 @@ class UpgradeTest(unittest.TestCase):
 
     def json(self, *words: str) -> Any:
         return json.loads(self.do(*words, "-o", "json"))
+
+    def read_with_kcat(self, topic: str, partition: int, *options: str) -> bytes:
+        return subprocess.run(["kcat", "-b", self.cluster.addresses("kafka"), "-C", "-t", topic, "-p", str(partition),
+                               "-o", "beginning", "-e", "-q", "-Z", "-f", r"%o %T %k %h %S %s\n",
+                               "-Xfetch.wait.max.ms=10", *options], stdout=subprocess.PIPE, timeout=60, check=True).stdout
 
     def nodes_with_segments(self, holding: bytes = b"") -> int:
         """How many nodes write store format 2."""
@@ -111,11 +117,6 @@ class ReleasedDataTest(UpgradeTest):
     def start(self) -> None:
         self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
-
-    def read_with_kcat(self, topic: str, partition: int, *options: str) -> bytes:
-        return subprocess.run(["kcat", "-b", self.cluster.addresses("kafka"), "-C", "-t", topic, "-p", str(partition),
-                               "-o", "beginning", "-e", "-q", "-Z", "-f", r"%o %T %k %h %S %s\n",
-                               "-Xfetch.wait.max.ms=10", *options], stdout=subprocess.PIPE, timeout=60, check=True).stdout
 
 
 def digest(printed: bytes) -> str:
@@ -248,8 +249,8 @@ class Format2DataTest(ReleasedDataTest):
         self.assertEqual(self.cli.run("produce", "state", "--value", "without a key").code, 2)
 
 
-class Format5DataTest(ReleasedDataTest):
-    data = DATA / "756f17e"
+class FingerprintTest(UpgradeTest):
+    """What the data of 756f17e and of later releases have in common."""
 
     def last_values(self, partition: int) -> bytes:
         """The same before and after a pass of compaction."""
@@ -277,6 +278,10 @@ class Format5DataTest(ReleasedDataTest):
                 f"quota {quotas}",
                 f"config {options['kafka.default_partitions']}",
                 f"policy {json.dumps(self.json('topic', 'describe', 'state')['configs']['cleanup.policy'])}"]
+
+
+class Format5DataTest(FingerprintTest, ReleasedDataTest):
+    data = DATA / "756f17e"
 
     def test_everything_is_there_before_and_after_it_is_finalized_compacted_and_crashed(self) -> None:
         expected = (self.data / "fingerprint.txt").read_text().splitlines()
@@ -412,7 +417,7 @@ class MixedTlsTest(UpgradeTest):
     def setUp(self) -> None:
         super().setUp()
         if "\n  tls.dir (" not in subprocess.check_output([RELEASED / "jangada-server", "--help"], text=True, timeout=60):
-            self.skipTest("needs the programs of a release that has TLS")
+            skip_for_old_release("TLS")
         self.cluster = ClosedCluster(self.folder, nodes=2, settings=["groups.partitions=1"])
         self.addCleanup(self.cluster.stop)
         self.cluster.start(programs=RELEASED)

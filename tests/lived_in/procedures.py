@@ -28,8 +28,13 @@ class ProcedureCase(unittest.TestCase):
 
     @classmethod
     def new_cluster(cls) -> LivedInCluster:
+        return LivedInCluster(bucket_settings=cls.new_bucket())
+
+    @classmethod
+    def new_bucket(cls) -> list[str]:
+        """The settings with which nodes use it."""
         bucket = cls.enterClassContext(StandIn())
-        return LivedInCluster(bucket_settings=[*bucket.for_nodes().settings, *BUCKET_INTERVALS])
+        return [*bucket.for_nodes().settings, *BUCKET_INTERVALS]
 
     @classmethod
     def tearDownClass(cls) -> None:

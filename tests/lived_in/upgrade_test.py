@@ -2,8 +2,16 @@
 
 import unittest
 
-from tests.fixture.local_cluster import BIN, Cluster, wait_until
-from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, feature_level
+from tests.fixture.local_cluster import BIN, wait_until
+from tests.fixture.releases import (
+    BUCKET_LEVEL,
+    NEWEST_LEVEL,
+    RELEASED,
+    SKIP_REASON,
+    feature_level,
+    level_of,
+    skip_for_old_release,
+)
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.cluster import LivedInCluster
 from tests.lived_in.procedures import ProcedureCase, restart
@@ -15,20 +23,19 @@ OLDEST_LEVEL = 10  # earlier releases lack features that the cluster uses
 class UpgradeTest(ProcedureCase):
     @classmethod
     def setUpClass(cls):
-        with Cluster(nodes=1, programs=RELEASED) as probe:
-            cls.old_level = feature_level(probe)
+        cls.old_level = level_of(RELEASED)
         if cls.old_level < OLDEST_LEVEL:
-            raise unittest.SkipTest(f"needs the programs of a release with feature level {OLDEST_LEVEL} or more")
+            skip_for_old_release(f"feature level {OLDEST_LEVEL} or more")
 
     @classmethod
     def new_cluster(cls):
-        return LivedInCluster(RELEASED)
+        return LivedInCluster(RELEASED, bucket_settings=cls.new_bucket() if cls.old_level >= BUCKET_LEVEL else ())
 
     def upgrade(self, *nodes):
         """The drain of 756f17e fails beside compacted topics: `wait --caught-up` and SIGTERM take its place."""
         for node in nodes:
             self.cluster.await_caught_up()
-            restart(self.cluster, node, BIN, drain=False)
+            restart(self.cluster, node, BIN, drain=self.old_level > OLDEST_LEVEL)
 
     def test_upgrade_go_back_upgrade_again_and_finalize(self):
         cluster = self.cluster

@@ -5,7 +5,7 @@ import itertools
 import random
 from collections.abc import Iterator
 
-from tests.fixture.local_cluster import BIN
+from tests.fixture.releases import REUSED_SEQUENCES_LEVEL
 from tests.lived_in.feature import Feature
 from tests.lived_in.producers import PRODUCERS, Producer
 
@@ -24,7 +24,7 @@ class Transfers(Feature):
     def _step(self, numbers: Iterator[int], producer: Producer) -> None:
         self._write(producer, next(numbers))
         # After an abort without a flush librdkafka uses sequence numbers again, which earlier releases misjudge.
-        if self.cluster.programs != BIN or random.random() < 0.5:
+        if self.cluster.first_level < REUSED_SEQUENCES_LEVEL or random.random() < 0.5:
             producer.flush()
         producer.abort()
         while True:
