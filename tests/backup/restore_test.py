@@ -7,6 +7,7 @@ import unittest
 
 from tests.backup import raw_kafka, stock_clients
 from tests.backup.case import (
+    PREFIX,
     QUICK_CHUNKS,
     BucketCase,
     await_cleaned,
@@ -160,6 +161,40 @@ class RestoreTest(BucketCase):
         self.assertEqual(listed_offset(former, "events", raw_kafka.EARLIEST_LOCAL), 50)
         self.assertEqual(len(consume(former, "events")), 100)
         self.assertEqual(consume(owner, "kept"), sent)
+
+    def test_a_cluster_that_is_emptied_and_restored_leaves_its_former_backup_to_the_new_owner(self):
+        def fill(cluster, topic):
+            cluster.create(topic)
+            produce(cluster, topic, sent)
+            await_chunks(cluster.json)
+            backup_id = cluster.json("bucket", "status")["backup_id"]
+            cluster.stop()
+            return backup_id
+
+        def restore(cluster, backup_id):
+            cluster.plan("--backup", backup_id)
+            cluster.apply("--force")
+            await_upload(cluster.json)
+
+        sent = values(50)
+        other_backup = fill(self.start(*QUICK_CHUNKS), "clicks")
+        emptied = self.start(*QUICK_CHUNKS)
+        former_backup = fill(emptied, "orders")
+        owner = self.start()
+        restore(owner, former_backup)
+        owner.stop()  # so that nobody else changes its objects
+        objects = self.bucket.objects(f"{PREFIX}/{former_backup}/")
+
+        emptied.start(settings=["object_storage.delete_delay_ms=1000"])
+        emptied.do("topic", "delete", "orders", "--purge")
+        restore(emptied, other_backup)
+        first_generation = f"{PREFIX}/{other_backup}/000000/"
+        wait_until(lambda: not self.bucket.objects(first_generation), PATIENCE, "a sweep", 0.1)
+        emptied.do("bucket", "erase")  # one more sweep, to its end
+        self.assertEqual(self.bucket.objects(f"{PREFIX}/{former_backup}/"), objects)
+        self.assertEqual(consume(emptied, "clicks"), sent)
+        owner.start()
+        self.assertEqual(consume(owner, "orders"), sent)
 
     def test_a_restore_from_copied_folders_only_reads_its_backup(self):
         original = self.start(*QUICK_CHUNKS)
