@@ -135,6 +135,9 @@ BANS = [
     # GCC 12.2, Debian 12's compiler, destroys a member of the argument twice in `co_await List({.prefix = ...})`.
     (r"\bco_(await|return|yield)\b", "Steps of base/steps.h: GCC 12.2 destroys a temporary's member twice in a coroutine",
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),
+    # Raft and the path of a write keep their own.
+    (r"\bstd::weak_ptr<bool>", "Lifetime of base/lifetime.h", OURS,
+     ["server/replication/", "server/partition/participant.cc", "server/partition/repeated_batches.cc"]),
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     # The temporary dies before the loop begins, and with it perhaps the last owner of that version.
