@@ -87,6 +87,9 @@ class PythonPackageTest(unittest.TestCase):
     def test_what_a_service_needs_works(self) -> None:
         self.play("service")
 
+    def test_it_works_in_web_servers_and_pools(self) -> None:
+        self.play("deployment")
+
     def test_a_failure_stops_only_what_it_concerns(self) -> None:
         self.play("failure")
 

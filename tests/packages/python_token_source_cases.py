@@ -146,7 +146,7 @@ class SourceTest(unittest.TestCase):
             self.enterContext((await asyncio.to_thread(silent.accept))[0])
             cancelled.cancel()
             child = multiprocessing.get_context("fork").Process(
-                target=lambda: os._exit(not jangada._fork.current.may_connect))
+                target=lambda: os._exit(not jangada._fork.current().may_connect))
             child.start()
             child.join(WAIT)
             self.assertEqual(child.exitcode, 0)

@@ -83,13 +83,24 @@ class BaseClient:
         self._new_nodes = functools.partial(Nodes, addresses, timeout, security, client_id)
         self._users: set[BaseProducer[Any, Any] | BaseConsumer[Any, Any] | Receiver] = set()  # those that are open
         self._open()
-        _fork.current.add_client(self)
+        _fork.current().add_client(self)
 
     def _open(self) -> None:
-        self._nodes = self._new_nodes()
-        self._counts = PartitionCounts(self._nodes)
+        self._own_nodes = nodes = self._new_nodes()
+        self._counts = PartitionCounts(nodes)
         self._read = ReadTopics()
-        self._writer = Writer(self._nodes, self._counts, SenderOptions(), self._choose)
+        self._own_writer = Writer(nodes, self._counts, SenderOptions(), self._choose)
+
+    @property
+    def _nodes(self) -> Nodes:
+        """Every call begins with this or with `_writer`, and so notices a fork that ran no hooks."""
+        _fork.notice()
+        return self._own_nodes
+
+    @property
+    def _writer(self) -> Writer:
+        _fork.notice()
+        return self._own_writer
 
     def _after_fork(self) -> None:
         """It has nothing in common with the parent's client afterwards, above all no producer id."""
@@ -165,7 +176,7 @@ class BaseProducer(Generic[SentKey, SentValue]):
         self._options = SenderOptions(linger, batch_bytes, buffer_bytes, codec_named(compression),
                                       transactional_id or "")
         self._choose = client._choose if partitioner is None else chooser(partitioner)
-        self._writer = Writer(client._nodes, client._counts, self._options, self._choose)
+        self._own_writer = Writer(client._nodes, client._counts, self._options, self._choose)
         self._transactions = None if transactional_id is None else Transactions(
             client._nodes, self._writer.sender, transactional_id, transaction_timeout)
         self._on_made()
@@ -174,11 +185,16 @@ class BaseProducer(Generic[SentKey, SentValue]):
     def _on_made(self) -> None:
         pass
 
+    @property
+    def _writer(self) -> Writer:
+        _fork.notice()
+        return self._own_writer
+
     def _after_fork(self) -> None:
         """Two processes cannot share a transactional id: each would fence the other."""
         _fork.keep(self._transactions)
         self._writer.sender.disown()
-        self._writer = Writer(self._client._nodes, self._client._counts, self._options, self._choose)
+        self._own_writer = Writer(self._client._nodes, self._client._counts, self._options, self._choose)
         self._transactions = None
         if self._options.transactional_id:
             self._writer.sender.refuse(_fork.forked("a producer with a transactional_id"), closes=True)
@@ -194,6 +210,7 @@ class BaseProducer(Generic[SentKey, SentValue]):
             raise
 
     def _transactional(self) -> Transactions:
+        _fork.notice()
         if self._transactions is None:
             if self._options.transactional_id:
                 raise _fork.forked("a producer with a transactional_id")
@@ -210,6 +227,7 @@ class BaseProducer(Generic[SentKey, SentValue]):
 
     async def _close(self, waiter: Waiter, timeout: float | None, is_failing: bool = False) -> None:
         """While another exception is on its way, it logs its own."""
+        _fork.notice()
         error: JangadaError | None = None
         try:
             if self._transactions:
@@ -271,7 +289,7 @@ class BaseConsumer(Generic[Key, Value]):
         deserializers = None
         if key_deserializer or value_deserializer:
             deserializers = Deserializers(key_deserializer, value_deserializer)
-        self._subscription = Subscription(client._nodes, GroupOptions(
+        self._own_subscription = Subscription(client._nodes, GroupOptions(
             subscribe, pattern, start, ReadOptions(out_of_range, isolation), deserializers, auto_commit, on_assign,
             on_revoke, on_lost))
         self._is_the_parents = False
@@ -283,12 +301,18 @@ class BaseConsumer(Generic[Key, Value]):
         self._is_the_parents |= old.has_polled or old.is_closed
         if deserializers := old.options.deserializers:
             deserializers = Deserializers(deserializers.key, deserializers.value)
-        self._subscription = Subscription(self._client._nodes, replace(old.options, deserializers=deserializers))
+        self._own_subscription = Subscription(self._client._nodes, replace(old.options, deserializers=deserializers))
+
+    @property
+    def _subscription(self) -> Subscription:
+        _fork.notice()
+        return self._own_subscription
 
     def _own(self) -> Subscription:
+        subscription = self._subscription
         if self._is_the_parents:
             raise _fork.forked("a consumer that has polled")
-        return self._subscription
+        return subscription
 
     @property
     def closed(self) -> bool:

@@ -11,7 +11,7 @@ from typing import Any, TypeVar, cast
 
 import grpc
 
-from . import _fork
+from . import _fork, _green_threads
 from ._errors import JangadaError, closed
 from ._tls import Tls
 from ._waiting import start_thread
@@ -47,7 +47,7 @@ class Connection:
         self.heard_at = 0.0
         self._tls = tls
         self._on_wait = on_wait
-        self._process = _fork.current
+        self._process = _fork.current()
         self._lock = threading.RLock()  # guards all below
         self._channel: grpc.Channel | None = None
         self._is_closed = False
@@ -63,7 +63,7 @@ class Connection:
 
     @property
     def is_inherited(self) -> bool:
-        return self._process is not _fork.current
+        return self._process is not _fork.current()
 
     @property
     def is_awaited(self) -> bool:
@@ -121,8 +121,10 @@ class Connection:
                 raise closed("client")
             if self._channel is None:
                 if not self._process.may_connect:
-                    raise JangadaError("this process was forked while gRPC was at work, and cannot use it; fork before "
-                                       "the first call, or start processes with 'spawn'", "FORKED")
+                    raise JangadaError("this process was forked while gRPC was at work, and cannot use it; start uWSGI "
+                                       "with --lazy-apps or --py-call-uwsgi-fork-hooks; elsewhere fork before the "
+                                       "first call, or start processes with 'spawn'", "FORKED")
+                _green_threads.prepare_grpc()
                 self._process.add_connection(self)
                 options: list[tuple[str, int | str]] = [*_CHANNEL_OPTIONS]
                 options += _LISTED_HOST_OPTIONS if _is_in_hosts_file(self.address) else []
@@ -165,7 +167,16 @@ class Connection:
     def stream(self, begin: Callable[[grpc.Channel], Any]) -> "_Stream":
         if self.is_inherited:
             raise _fork.forked("this stream")
-        return _Stream(self, self._invoke(self._process.streams, begin))
+        open_streams = self._process.open_streams
+
+        def begin_and_count(channel: grpc.Channel) -> Any:
+            call = begin(channel)
+            open_streams.add(token := object())
+            if not call.add_callback(lambda: open_streams.discard(token)):  # it has ended already
+                open_streams.discard(token)
+            return call
+
+        return _Stream(self, self._invoke(self._process.streams, begin_and_count))
 
     def read(self, call: Any) -> Any:
         def answer() -> Any:

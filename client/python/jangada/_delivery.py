@@ -24,7 +24,7 @@ _thread = _Thread()
 
 
 def in_callback() -> bool:
-    return _thread.reports_in is _fork.current
+    return _thread.reports_in is _fork.current()
 
 
 async def wait_for_producer(waiter: Waiter, signal: Signal, deadline: Deadline) -> None:
@@ -55,7 +55,7 @@ class Receipt:
         self._outcomes.append(outcome)
 
     def report(self) -> None:
-        _thread.reports_in = _fork.current
+        _thread.reports_in = _fork.current()
         try:
             self.done.set()
         finally:
@@ -79,6 +79,7 @@ class Receipt:
         return Position(self.partition, -1 if outcome < 0 else outcome + index - self._firsts[part])
 
     async def wait(self, waiter: Waiter, index: int, timeout: float | None) -> Position | JangadaError:
+        _fork.notice()
         await wait_for_producer(waiter, self.done, Deadline(timeout))
         return self.outcome(index)
 
@@ -88,6 +89,7 @@ class BaseDelivery:
         self._receipt, self._index = placed
 
     def done(self) -> bool:
+        _fork.notice()
         return self._receipt.done.is_set
 
     def running(self) -> bool:
@@ -127,6 +129,7 @@ class Delivery(BaseDelivery, concurrent.futures.Future[Position]):
             return object.__getattribute__(self, name)
 
     def _become_future(self) -> None:
+        _fork.notice()
         with self._receipt.lock:
             if "_is_settled" in vars(self):
                 return
@@ -156,6 +159,7 @@ class Delivery(BaseDelivery, concurrent.futures.Future[Position]):
             except BaseException:
                 LOG.exception("a callback of a delivery failed")
 
+        _fork.notice()
         self._receipt.done.listen(call)
 
 
@@ -192,6 +196,7 @@ class AsyncDelivery(BaseDelivery, _AsyncFuture):
             with contextlib.suppress(RuntimeError):  # the loop has ended meanwhile
                 loop.call_soon_threadsafe(callback, self, context=context)
 
+        _fork.notice()
         self._wakers = [*(self._wakers or ()), (callback, wake)]
         self._receipt.done.listen(wake)
 

@@ -2,10 +2,14 @@
 
 gRPC survives a fork only while it is idle. So the parent closes its connections first, and opens them again afterwards;
 its streams go on as after any broken connection. `subprocess` and `spawn` cause none of this.
+
+A program in C, such as uWSGI, can fork without Python's hooks. Its child is recognized by its process id, at the first
+use of a client. It may connect only if the parent was idle, so under uWSGI the parent's writes leave no stream open.
 """
 
 import multiprocessing.util
 import os
+import sys
 import threading
 import time
 import weakref
@@ -34,7 +38,7 @@ class Parting(Protocol):
 
 class Inherited(Protocol):
     def _after_fork(self) -> None:
-        """Runs in the child, which has no other thread. It must take no lock that existed before."""
+        """Runs in the child, before any thread uses a client. It must take no lock that existed before."""
 
 
 class Gate:
@@ -57,6 +61,11 @@ class Gate:
             if self._is_shut:
                 self._changed.notify_all()
 
+    @property
+    def is_empty(self) -> bool:
+        """It takes no lock, so a child may ask its parent's gate."""
+        return not self._inside
+
     def enter_at_once(self) -> None:
         with self._changed:
             self._inside += 1
@@ -75,13 +84,15 @@ class Process:
     """The state of this module. A child gets a new one, by which objects notice that they are inherited."""
 
     def __init__(self, may_connect: bool) -> None:
+        self.pid = os.getpid()
         self.may_connect = may_connect
         self.has_last_task = False
         self.calls = Gate()
         self.streams = Gate()
         self.fetches = Gate()  # of tokens
+        self.open_streams: set[object] = set()  # gRPC works for them also while no thread reads them
         self._forking = threading.RLock()
-        self._was_idle = True
+        self._was_idle: bool | None = None  # None: it is not paused
         self._keeper: grpc.Channel | None = None
         self._lock = threading.RLock()  # guards the sets
         self._connections: weakref.WeakSet[Connected] = weakref.WeakSet()
@@ -91,6 +102,9 @@ class Process:
     def add_connection(self, connection: Connected) -> None:
         with self._lock:
             self._connections.add(connection)
+            if self._keeper is None:
+                # With its last channel gRPC shuts down in the background, under a lock that a child would inherit.
+                self._keeper = grpc.insecure_channel("127.0.0.1:1")  # it makes no call, so it never connects
 
     def add_client(self, client: Inherited) -> None:
         with self._lock:
@@ -117,9 +131,6 @@ class Process:
     def pause(self) -> None:
         self._forking.acquire()
         self._was_idle = False
-        if self._keeper is None and self.may_connect and self._connections:
-            # With its last channel gRPC shuts down in the background, under a lock that a child would inherit.
-            self._keeper = grpc.insecure_channel("127.0.0.1:1")  # it makes no call, so it never connects
         # A fetch may hold a lock of the resolver or of OpenSSL. One that takes longer most likely waits for a socket.
         self.fetches.set_shut(True)
         self.fetches.empties_within(FINISH_SECONDS)
@@ -135,22 +146,45 @@ class Process:
             self._was_idle = self.calls.empties_within(0.05) and self.streams.empties_within(0.05) and were_out
 
     def resume(self) -> None:
+        self._was_idle = None
         self.fetches.set_shut(False)
         self.calls.set_shut(False)
         self.streams.set_shut(False)
         self._forking.release()
 
+    def _is_idle(self) -> bool:
+        if self._was_idle is not None:
+            return self._was_idle
+        return self.calls.is_empty and self.streams.is_empty and not self.open_streams
+
     def become_child(self) -> None:
-        global current
+        global _current
         keep(self._keeper)
-        current = Process(self.may_connect and self._was_idle)
+        _current = Process(self.may_connect and self._is_idle())
         for client in list(self._clients):
-            current.add_client(client)
+            _current.add_client(client)
             client._after_fork()
 
 
-current = Process(may_connect=True)
+_current = Process(may_connect=True)
+_ready_pid = _current.pid  # the process whose clients are its own
+_renewals: "dict[int, threading.RLock]" = {}  # by process id, since a lock of the parent may be held for good
 _parents: list[object] = []
+
+
+def notice() -> None:
+    """The first call in a child renews the clients. So call it before reading what `_after_fork` replaces."""
+    global _ready_pid
+    if (pid := os.getpid()) != _ready_pid:
+        with _renewals.setdefault(pid, threading.RLock()):
+            if _current.pid != pid:  # else another thread was first, or the renewal itself asks
+                _current.become_child()
+                _ready_pid = pid
+
+
+def current() -> Process:
+    notice()
+    return _current
 
 
 def keep(*inherited: object) -> None:
@@ -158,10 +192,19 @@ def keep(*inherited: object) -> None:
     _parents.extend(inherited)
 
 
+def is_loading_for_uwsgi() -> bool:
+    """Whether this thread loads an application in the process that uWSGI is about to fork."""
+    uwsgi = sys.modules.get("uwsgi")
+    if not (uwsgi and hasattr(uwsgi, "worker_id")) or threading.current_thread() is not threading.main_thread():
+        return False
+    is_spooler = hasattr(uwsgi, "i_am_the_spooler") and uwsgi.i_am_the_spooler()
+    return not (uwsgi.worker_id() or uwsgi.mule_id() or is_spooler)
+
+
 def at_end_of_child(task: Callable[[], None]) -> None:
     """A child of multiprocessing ends without atexit. Only the first call counts."""
-    if not current.has_last_task and multiprocessing.parent_process() is not None:
-        current.has_last_task = True
+    if not current().has_last_task and multiprocessing.parent_process() is not None:
+        current().has_last_task = True
         multiprocessing.util.Finalize(None, task, exitpriority=0)
 
 
@@ -171,5 +214,5 @@ def forked(what: str) -> JangadaError:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=lambda: current.pause(), after_in_parent=lambda: current.resume(),
-                        after_in_child=lambda: current.become_child())
+    os.register_at_fork(before=lambda: current().pause(), after_in_parent=lambda: current().resume(),
+                        after_in_child=notice)

@@ -103,7 +103,7 @@ class Member:
         self._next_topics: list[str] | None = None
         self._numbers = itertools.count()
         self._warned_at = -math.inf
-        self.process = _fork.current
+        self.process = _fork.current()
         _ALL.add(self)
         start_thread("member", self._run)
 
@@ -389,7 +389,7 @@ _ALL: weakref.WeakSet[Member] = weakref.WeakSet()
 
 @atexit.register
 def _leave_all() -> None:
-    members = [member for member in _ALL if member.process is _fork.current]
+    members = [member for member in _ALL if member.process is _fork.current()]
     for member in members:
         member.leave()
     for member in members:

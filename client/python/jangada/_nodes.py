@@ -64,7 +64,7 @@ class Nodes:
                  client_id: str | None = None) -> None:
         self._security = security
         self.tokens = Tokens(security.token_source) if security.token_source else None
-        self._process = _fork.current
+        self._process = _fork.current()
         self.reached_a_node = False
         self.is_closed = False
         self._connect = functools.partial(Node, security=security, tokens=self.tokens, client_id=client_id,
@@ -84,11 +84,11 @@ class Nodes:
         _ALL.add(self)
 
     def check_process(self) -> None:
-        if self._process is not _fork.current:
+        if self._process is not _fork.current():
             raise _fork.forked("this call")
 
     def close(self) -> None:
-        if self._process is not _fork.current:
+        if self._process is not _fork.current():
             return
         with self._lock:
             self.is_closed = True
@@ -286,5 +286,5 @@ def _close_all() -> None:
     """gRPC's threads must not be in a stream while the interpreter ends."""
     for nodes in list(_ALL):
         nodes.close()
-    _fork.current.pause()  # returns once all threads have left gRPC
-    _fork.current.resume()
+    _fork.current().pause()  # returns once all threads have left gRPC
+    _fork.current().resume()

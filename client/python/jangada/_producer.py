@@ -160,6 +160,7 @@ class Writer:
             errors.append(error)
         for receipt in {receipt for receipt, _ in placed}:
             await wait_for_producer(waiter, receipt.done, Deadline(None))
+        self.sender.rest_before_uwsgi_forks()
         outcomes = [receipt.outcome(index) for receipt, index in placed]
         positions = [outcome for outcome in outcomes if isinstance(outcome, Position)]
         if errors := [outcome for outcome in outcomes if isinstance(outcome, JangadaError)] + errors:
@@ -170,6 +171,7 @@ class Writer:
         deadline = Deadline(timeout)
         for receipt in self.sender.hurry():
             await wait_for_producer(waiter, receipt.reported, deadline)
+        self.sender.rest_before_uwsgi_forks()
 
     async def close(self, waiter: Waiter, timeout: float | None) -> None:
         self.sender.refuse(closed("producer"), closes=True)

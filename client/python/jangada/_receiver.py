@@ -58,7 +58,7 @@ class Receiver:
     def _open(self) -> None:
         self.ended = Signal()
         self.ended.listen(lambda: self.on_end())
-        self._process = _fork.current
+        self._process = _fork.current()
         self._nodes = self._get_nodes()
         self._handle = StreamHandle()
         self._dropped: collections.deque[Claim] = collections.deque()
@@ -71,7 +71,7 @@ class Receiver:
     # ---- the program ----
 
     def check_process(self) -> None:
-        if self._process is not _fork.current:
+        if _fork.current() is not self._process:
             raise _fork.forked("a worker that has polled, and each of its jobs,")
 
     async def take(self, waiter: Waiter, deadline: Deadline) -> tuple[Claim, Delivery] | None:
@@ -127,19 +127,20 @@ class Receiver:
 
     def drop(self, claim: Claim) -> None:
         """The program can no longer settle it."""
-        if self._process is _fork.current:
+        if _fork.current() is self._process:
             self._dropped.append(claim)
             self._wake()
 
     def stop(self) -> None:
         self.is_stopped = True
-        if self._process is _fork.current:
+        if _fork.current() is self._process:
             self._news.set()
 
     def leave(self) -> None:
+        _fork.notice()
         self._is_leaving = True
         self.stop()
-        if self._process is _fork.current:
+        if _fork.current() is self._process:
             self._wake()
             if not self._is_started:
                 self.ended.set()
@@ -153,7 +154,7 @@ class Receiver:
     async def _close(self, waiter: Waiter, timeout: float | None, has_finished_work: bool = False) -> None:
         """It goes on in the background if the caller is cancelled. Finished work is still no reason to accept a job."""
         self.leave()
-        if self._process is not _fork.current:
+        if _fork.current() is not self._process:
             return
         seconds = self._nodes.timeout if timeout is None else timeout
         deadline = Deadline(seconds)
@@ -311,7 +312,7 @@ _ALL: weakref.WeakSet[Receiver] = weakref.WeakSet()
 
 @atexit.register
 def _leave_all() -> None:
-    receivers = [one for one in _ALL if one._process is _fork.current]
+    receivers = [one for one in _ALL if one._process is _fork.current()]
     for receiver in receivers:
         receiver.leave()
     for receiver in receivers:

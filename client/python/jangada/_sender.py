@@ -45,7 +45,7 @@ class Sender:
 
     def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions) -> None:
         self._nodes = nodes
-        self._process = _fork.current
+        self._process = _fork.current()
         self._options = options
         self._timeout = nodes.timeout + options.linger
         self._lock = threading.RLock()  # guards all below
@@ -131,6 +131,17 @@ class Sender:
                 queue.open = None
             self._sendable.notify_all()
             return list(self._held.unreported)
+
+    def rest_before_uwsgi_forks(self) -> None:
+        """The stream would stay open for some seconds, and a fork without hooks cannot close it."""
+        if not _fork.is_loading_for_uwsgi():
+            return
+        with self._lock:
+            if self._held.active or self._stream is None:
+                return
+            self._drop_stream()
+        self._process.pause()  # returns once all threads have left gRPC
+        self._process.resume()
 
     def take_failure(self) -> JangadaError | None:
         """The transaction's, or else one that the program does not know of."""
@@ -358,14 +369,14 @@ class Sender:
             receipt.disown(_fork.forked("this delivery").copy(maybe_done=True))
 
     def warn_of_end(self) -> None:
-        if self._process is not _fork.current:
+        if self._process is not _fork.current():
             return
         with self._lock:
             if left := self._count_open():
                 LOG.warning("the program ends with %d records unacknowledged; close or flush the producer first", left)
 
     def abandon(self) -> None:
-        if self._process is not _fork.current:
+        if self._process is not _fork.current():
             return
         with self._lock:
             self.refuse(closed("producer"), closes=True)

@@ -14,7 +14,7 @@ class Settlement:
     def __init__(self) -> None:
         self._answered = Signal()
         self._error: JangadaError | None = None
-        self._process = _fork.current
+        self._process = _fork.current()
 
     def done(self) -> bool:
         return self._answered.is_set
@@ -31,7 +31,7 @@ class Settlement:
 
     async def _wait(self, waiter: Waiter, timeout: float | None) -> None:
         if not self.done():
-            if self._process is not _fork.current:
+            if self._process is not _fork.current():
                 raise _fork.forked("this settlement").copy(maybe_done=True)
             await waiter.wait(self._answered, timeout)
         if not self.done():

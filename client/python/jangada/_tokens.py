@@ -164,7 +164,7 @@ class Tokens:
     def _run(self, fetch: _Fetch) -> None:
         outcome: Fetched | JangadaError
         try:
-            with _fork.current.fetches:
+            with _fork.current().fetches:
                 outcome = self._source.fetch()
         except JangadaError as error:
             outcome = error
