@@ -26,14 +26,19 @@ int64_t TimeClaimMs(const nlohmann::json& claims, const char* name) {
   return static_cast<int64_t>(std::clamp(found->get<double>(), 0.0, kLatestSeconds) * 1000);
 }
 
-std::optional<TokenTimes> TimesOfJwt(std::string_view token) {
-  if (std::ranges::count(token, '.') != 2) return std::nullopt;
+/// No object: the token is no JWT.
+nlohmann::json ClaimsOfJwt(std::string_view token) {
+  if (std::ranges::count(token, '.') != 2) return {};
   const size_t begin = token.find('.') + 1;
   std::string payload(token.substr(begin, token.rfind('.') - begin));
   std::ranges::replace(payload, '-', '+');
   std::ranges::replace(payload, '_', '/');
-  const auto claims =
-      nlohmann::json::parse(FromBase64(payload).value_or(""), nullptr, /*allow_exceptions=*/false);
+  return nlohmann::json::parse(FromBase64(payload).value_or(""), nullptr,
+                               /*allow_exceptions=*/false);
+}
+
+std::optional<TokenTimes> TimesOfJwt(std::string_view token) {
+  const nlohmann::json claims = ClaimsOfJwt(token);
   if (!claims.is_object()) return std::nullopt;
   return TokenTimes{.issued_ms = TimeClaimMs(claims, claims.contains("iat") ? "iat" : "nbf"),
                     .expires_ms = TimeClaimMs(claims, "exp")};
@@ -42,6 +47,13 @@ std::optional<TokenTimes> TimesOfJwt(std::string_view token) {
 }  // namespace
 
 bool IsJwt(std::string_view token) { return TimesOfJwt(token).has_value(); }
+
+bool HaveSameIssuerAndAudience(std::string_view one, std::string_view other) {
+  nlohmann::json ones = ClaimsOfJwt(one);
+  nlohmann::json others = ClaimsOfJwt(other);
+  return ones.is_object() && others.is_object() && ones["iss"] == others["iss"] &&
+         ones["aud"] == others["aud"];
+}
 
 int64_t LifetimeOfFreshMs(std::string_view token, int64_t wall_now_ms) {
   const int64_t whole_ms = TimesOfJwt(token).value_or(TokenTimes()).WholeMs();

@@ -13,6 +13,9 @@ inline constexpr int64_t kAssumedLifetimeMs = 60'000;
 /// Whether the token has the form of a signed JWT.
 bool IsJwt(std::string_view token);
 
+/// Whether both are JWTs, and one can renew the other.
+bool HaveSameIssuerAndAudience(std::string_view one, std::string_view other);
+
 /// Of a token that was issued just now: from `iat` to `exp`, which needs no local clock.
 int64_t LifetimeOfFreshMs(std::string_view token, int64_t wall_now_ms);
 

@@ -449,7 +449,9 @@ HttpRequest WhoAmIFor(const HttpRequest& request) {
   return {.method = "POST",
           .path = "/api/v1/Auth/WhoAmI",
           .headers = request.headers,
-          .client = request.client};
+          .client = request.client,
+          .loopback_listener = request.loopback_listener,
+          .tls = request.tls};
 }
 
 }  // namespace jangada::server::console

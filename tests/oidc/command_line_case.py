@@ -28,6 +28,7 @@ class CommandLineCase(unittest.TestCase):
     folder: pathlib.Path
     provider: IdentityProvider
     cluster: ClosedCluster
+    settings: tuple[str, ...] = ()
 
     @classmethod
     def new_provider(cls) -> IdentityProvider:
@@ -38,7 +39,8 @@ class CommandLineCase(unittest.TestCase):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.provider = cls.enterClassContext(cls.new_provider())
         settings = ["groups.partitions=1", "transactions.partitions=1", "shards=1", *cls.provider.settings(),
-                    "oidc.cli_client_id=cli", f"security.super_users={ADMIN};Group:oidc:staff", TRANSITION[0]]
+                    "oidc.cli_client_id=cli", f"security.super_users={ADMIN};Group:oidc:staff", TRANSITION[0],
+                    *cls.settings]
         cls.cluster = cls.enterClassContext(ClosedCluster(cls.folder / "cluster", nodes=1, settings=settings))
 
     def setUp(self) -> None:

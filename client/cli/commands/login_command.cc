@@ -12,6 +12,8 @@
 #include "client/cli/output/json_values.h"
 #include "client/cli/settings/environment.h"
 #include "client/cli/settings/token_settings.h"
+#include "client/cli/settings/try_timeout.h"
+#include "client/tokens/token_lifetime.h"
 
 namespace jangada::client {
 namespace {
@@ -28,7 +30,8 @@ Result<DeviceLogin> PlanLogin(const Context& context, const LoginView& node) {
         ErrorCode::kFailedPrecondition,
         "the node names no identity provider; give --oidc-issuer, or --user for a password"};
   }
-  // A client with a secret is a service's, and not the one through which people log in.
+  // A client that is named with its secret is a service's, and not the one through which people log
+  // in.
   const bool is_of_service = !given.oidc_client_secret_file.empty();
   const std::string client_id = GivenOr(is_of_service ? "" : given.oidc_client_id, node.client_id);
   if (client_id.empty()) {
@@ -45,8 +48,9 @@ Result<DeviceLogin> PlanLogin(const Context& context, const LoginView& node) {
                      " does not offer the device flow; turn it on there, or get a token in "
                      "another way and give --token-file"};
   }
+  TRY_ASSIGN(const std::string secret, ReadSecretOfLogin(given));
   return DeviceLogin{.endpoints = endpoints,
-                     .client_id = client_id,
+                     .client = {client_id, secret},
                      .scope = GivenOr(given.oidc_scope, GivenOr(node.scopes, "openid")),
                      .audience = given.oidc_audience,
                      .settings = settings};
@@ -57,9 +61,27 @@ Result<IdentityView> IdentityOfToken(const Context& context, const LoginSession&
   security.token_callback = [token = AccessToken{session.token, session.lifetime_ms}] {
     return Result(token);
   };
-  TRY_ASSIGN(const auto client,
-             Client::Make({.bootstrap = context.connection.bootstrap, .security = security}));
+  TRY_ASSIGN(const auto client, Client::Make({.bootstrap = context.connection.bootstrap,
+                                              .try_timeout_ms = TryTimeoutMs(context.timeout_ms),
+                                              .security = security}));
   return WhoAmI(*client, context.timeout_ms);
+}
+
+/// Some providers address their access tokens to their own APIs, and leave the ID token to others.
+Result<IdentityView> AdoptAcceptedToken(const Context& context, const oauth::TokenAnswer& answer,
+                                        LoginSession* session) {
+  TRY(AdoptTokens(answer, TokenKind::kAccess, session));
+  Result<IdentityView> first = IdentityOfToken(context, *session);
+  const bool is_refused = !first.ok() && first.error().code == ErrorCode::kPermissionDenied;
+  if (!is_refused || HaveSameIssuerAndAudience(session->token, answer.id_token) ||
+      !AdoptTokens(answer, TokenKind::kId, session).ok()) {
+    return first;
+  }
+  Result<IdentityView> second = IdentityOfToken(context, *session);
+  if (second.ok() || second.error().code != ErrorCode::kPermissionDenied) return second;
+  return Error{ErrorCode::kPermissionDenied,
+               "the access token is refused (" + first.error().message +
+                   "), and so is the ID token (" + second.error().message + ")"};
 }
 
 Status LogInAtProvider(const Context& context) {
@@ -73,18 +95,18 @@ Status LogInAtProvider(const Context& context) {
   LoginSession session{.cluster = cluster,
                        .node_issuer = node.issuer,
                        .certificate = AbsolutePath(context.security.cert_file),
-                       .provider = {.client_id = login.client_id,
+                       .provider = {.client_id = login.client.id,
                                     .ca_file = login.settings.ca_file,
                                     .token_url = login.endpoints.token,
                                     .revocation_url = login.endpoints.revocation}};
-  TRY(AdoptTokens(answer, &session));
-  TRY_ASSIGN(const IdentityView identity, IdentityOfToken(context, session));
+  TRY_ASSIGN(const IdentityView identity, AdoptAcceptedToken(context, answer, &session));
   // Earlier sessions are not revoked: at some providers that would end this one too.
   TRY(store.Locked([&]() -> Status {
     TRY(store.Remove(cluster));
     return store.Save(session);
   }));
-  if (NamesIdentity(context.connection.security)) {
+  if (NamesIdentity(context.connection.security) &&
+      !HasSecretOfLogin(context.connection.security)) {
     std::cerr << "jangada: warning: a user, token file or client secret is set too, and commands "
                  "use it in place of this session\n";
   }
@@ -95,6 +117,8 @@ Status LogOutAtProvider(const Context& context) {
   TRY_ASSIGN(const ClusterBinding cluster,
              BindingOf(context.connection.bootstrap, context.security));
   const SessionStore store(FromEnvironment);
+  // The session is deleted even if the secret cannot be read.
+  const Result<std::string> secret = ReadSecretOfLogin(context.connection.security);
   std::vector<LoginSession> sessions;
   if (store.exists()) {
     TRY(store.Locked([&]() -> Status {
@@ -104,7 +128,8 @@ Status LogOutAtProvider(const Context& context) {
   }
   bool is_revoked = !sessions.empty();
   for (const LoginSession& session : sessions) {
-    const Status revoked = RevokeSession(session, context.timeout_ms);
+    const Status revoked =
+        secret.ok() ? RevokeSession(session, *secret, context.timeout_ms) : secret.error();
     if (revoked.ok()) continue;
     is_revoked = false;
     std::cerr << "jangada: warning: the session is deleted here, but the identity provider has not "
@@ -124,7 +149,9 @@ Command LoginRow() {
           .more =
               "The node names the provider, the client and the scopes, unless --oidc-issuer, "
               "--oidc-client-id or --oidc-scope is given. Later commands for the same nodes use "
-              "the session and refresh it, until the provider ends it.",
+              "the session and refresh it, until the provider ends it. If the node's client has a "
+              "secret, as at Google, give --oidc-client-secret-file without --oidc-client-id, here "
+              "and to the later commands.",
           .examples = {{"At the cluster of a profile", "jangada login --profile production"}},
           .json = WhoAmIRow().json,
           .also = {"signin"},

@@ -58,21 +58,28 @@ std::string InstructionsIn(const nlohmann::json& answer) {
   return url.empty() ? "" : "To log in, open\n  " + url + "\nand enter the code " + code + "\n";
 }
 
+std::string HintAtSecret(const DeviceLogin& login) {
+  return login.client.secret.empty() ? "; if it has a secret, give --oidc-client-secret-file" : "";
+}
+
 /// A provider that does not know PKCE here ignores its parameters (RFC 6749, section 3.1).
 Result<DeviceCode> RequestDeviceCode(const DeviceLogin& login, const std::string& verifier) {
   http::Form form = {{"scope", login.scope},
                      {"code_challenge", UrlSafeDigest(verifier)},
                      {"code_challenge_method", "S256"}};
   if (!login.audience.empty()) form.emplace_back("audience", login.audience);
-  TRY_ASSIGN(const http::Reply reply, oauth::Post(login.endpoints.device_authorization,
-                                                  {login.client_id}, form, login.settings));
+  // Google looks for the id only in the form.
+  if (!login.client.secret.empty()) form.emplace_back("client_id", login.client.id);
+  TRY_ASSIGN(const http::Reply reply,
+             oauth::Post(login.endpoints.device_authorization, login.client, form, login.settings));
   const auto answer = nlohmann::json::parse(reply.body, nullptr, /*allow_exceptions=*/false);
   if (const std::string error = ShownText(answer, "error"); !error.empty()) {
     const std::string description = ShownText(answer, "error_description");
     return Error{ErrorCode::kPermissionDenied,
                  "the identity provider answers " + error +
                      (description.empty() ? "" : " (" + description + ")") + "; '" +
-                     login.client_id + "' must be a public client that may use the device flow"};
+                     login.client.id + "' must be a client that may use the device flow" +
+                     HintAtSecret(login)};
   }
   DeviceCode device{.code = AnswerText(answer, "device_code"),
                     .instructions = InstructionsIn(answer),
@@ -105,8 +112,7 @@ Result<oauth::TokenAnswer> RunDeviceFlow(const DeviceLogin& login) {
       return Error{ErrorCode::kShuttingDown, "the login was interrupted; nothing was stored"};
     }
     if (NowUs() >= device.expires_us) break;
-    auto answer =
-        oauth::RequestToken(login.endpoints.token, {login.client_id}, grant, login.settings);
+    auto answer = oauth::RequestToken(login.endpoints.token, login.client, grant, login.settings);
     trouble = answer.ok() ? "" : " (" + answer.error().message + ")";
     if (!answer.ok() && answer.error().code == ErrorCode::kUnavailable) {
       device.interval_us *= 2;
@@ -117,7 +123,10 @@ Result<oauth::TokenAnswer> RunDeviceFlow(const DeviceLogin& login) {
     } else if (answer->error == "expired_token") {
       break;
     } else if (answer->error != "authorization_pending") {
-      return Error{ErrorCode::kPermissionDenied, "the login was refused: " + answer->refusal};
+      const bool blames_client =
+          answer->error == "invalid_client" || answer->error == "invalid_request";
+      return Error{ErrorCode::kPermissionDenied, "the login was refused: " + answer->refusal +
+                                                     (blames_client ? HintAtSecret(login) : "")};
     }
   }
   return Error{ErrorCode::kTimeout, "the code has expired before the login was approved" + trouble +

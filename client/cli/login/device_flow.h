@@ -10,7 +10,7 @@ namespace jangada::client {
 
 struct DeviceLogin {
   oauth::Endpoints endpoints;
-  std::string client_id;
+  oauth::Client client;
   std::string scope;
   std::string audience;  // empty: none
   http::Settings settings;

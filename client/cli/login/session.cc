@@ -20,11 +20,20 @@ int64_t TokenLeftMs(const LoginSession& session) {
   return age_ms < 0 || age_ms > session.lifetime_ms ? 0 : session.lifetime_ms - age_ms;
 }
 
+/// Which of the new tokens follows the session's.
+TokenKind KindOfSuccessor(const LoginSession& session, const oauth::TokenAnswer& answer) {
+  const bool is_id_token = HaveSameIssuerAndAudience(session.token, answer.id_token) &&
+                           !HaveSameIssuerAndAudience(session.token, answer.access_token);
+  return is_id_token ? TokenKind::kId : TokenKind::kAccess;
+}
+
 /// A client asks again only when its token is half spent or was refused.
 class SessionTokenSource {
  public:
-  SessionTokenSource(SessionStore store, ClusterBinding cluster)
-      : store_(std::move(store)), cluster_(std::move(cluster)) {}
+  SessionTokenSource(SessionStore store, ClusterBinding cluster, std::string client_secret)
+      : store_(std::move(store)),
+        cluster_(std::move(cluster)),
+        client_secret_(std::move(client_secret)) {}
 
   Result<AccessToken> operator()() {
     TRY_ASSIGN(LoginSession session, Read());
@@ -58,47 +67,56 @@ class SessionTokenSource {
     const http::Form grant = {{"grant_type", "refresh_token"},
                               {"refresh_token", session->refresh_token}};
     TRY_ASSIGN(const oauth::TokenAnswer answer,
-               oauth::RequestToken(provider.token_url, {provider.client_id}, grant,
+               oauth::RequestToken(provider.token_url, {provider.client_id, client_secret_}, grant,
                                    {.ca_file = provider.ca_file}));
     if (answer.access_token.empty()) {
       const bool quotes_token = answer.refusal.find(session->refresh_token) != std::string::npos;
       const std::string why = quotes_token ? "the identity provider refuses" : answer.refusal;
       if (answer.error == "temporarily_unavailable") return Error{ErrorCode::kUnavailable, why};
+      if (client_secret_.empty() &&
+          (answer.error == "invalid_client" || answer.error == "invalid_request")) {
+        return SessionEnded(
+            why + "; a client with a secret needs --oidc-client-secret-file in each command");
+      }
       return SessionEnded(why);
     }
-    if (!AdoptTokens(answer, session).ok()) return SessionEnded("its refresh has brought no JWT");
+    if (!AdoptTokens(answer, KindOfSuccessor(*session, answer), session).ok())
+      return SessionEnded("its refresh has brought no JWT");
     return store_.Save(*session);
   }
 
   SessionStore store_;
   ClusterBinding cluster_;
+  std::string client_secret_;
   std::string last_returned_;
 };
 
 }  // namespace
 
-Status AdoptTokens(const oauth::TokenAnswer& answer, LoginSession* session) {
-  const bool is_opaque = !IsJwt(answer.access_token);
-  if (is_opaque && !(oauth::IsBearerToken(answer.id_token) && IsJwt(answer.id_token))) {
+Status AdoptTokens(const oauth::TokenAnswer& answer, TokenKind kind, LoginSession* session) {
+  const bool takes_id_token = kind == TokenKind::kId || !IsJwt(answer.access_token);
+  if (takes_id_token && !(oauth::IsBearerToken(answer.id_token) && IsJwt(answer.id_token))) {
     return Error{ErrorCode::kPermissionDenied,
                  "the identity provider's access token is no JWT, and it has sent no ID token; ask "
                  "for the scope openid"};
   }
-  session->token = is_opaque ? answer.id_token : answer.access_token;
+  session->token = takes_id_token ? answer.id_token : answer.access_token;
   if (!answer.refresh_token.empty()) session->refresh_token = answer.refresh_token;
   session->obtained_ms = WallNowUs() / 1000;
-  session->lifetime_ms = !is_opaque && answer.lifetime_ms > 0
+  session->lifetime_ms = !takes_id_token && answer.lifetime_ms > 0
                              ? answer.lifetime_ms
                              : LifetimeOfFreshMs(session->token, session->obtained_ms);
   return {};
 }
 
 std::function<Result<AccessToken>()> SessionTokens(const SessionStore& store,
-                                                   const ClusterBinding& cluster) {
-  return SessionTokenSource(store, cluster);
+                                                   const ClusterBinding& cluster,
+                                                   const std::string& client_secret) {
+  return SessionTokenSource(store, cluster, client_secret);
 }
 
-Status RevokeSession(const LoginSession& session, int64_t timeout_ms) {
+Status RevokeSession(const LoginSession& session, const std::string& client_secret,
+                     int64_t timeout_ms) {
   constexpr int kRevoked = 200;
   const LoginSession::Provider& provider = session.provider;
   if (provider.revocation_url.empty()) {
@@ -108,7 +126,7 @@ Status RevokeSession(const LoginSession& session, int64_t timeout_ms) {
   const http::Form form = {{"token", can_refresh ? session.refresh_token : session.token},
                            {"token_type_hint", can_refresh ? "refresh_token" : "access_token"}};
   TRY_ASSIGN(const http::Reply reply,
-             oauth::Post(provider.revocation_url, {provider.client_id}, form,
+             oauth::Post(provider.revocation_url, {provider.client_id, client_secret}, form,
                          {.ca_file = provider.ca_file, .timeout_ms = timeout_ms}));
   if (reply.status == kRevoked) return {};
   return Error{ErrorCode::kUnavailable,

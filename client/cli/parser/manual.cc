@@ -123,7 +123,7 @@ prompt. A user takes precedence over a client certificate; `jangada whoami` show
 
 The first user, token file or client secret in the order above counts. Without any of them the session counts, unless a client certificate
 is given that was not given at the login. A token implies TLS, except where all nodes are named by loopback addresses; it never goes
-elsewhere in plaintext.
+elsewhere in plaintext. A client secret without a client id belongs to the session, which needs it for each refresh; keep it in the profile.
 
 A session is a file of mode 0600 in `~/.local/state/jangada/sessions` (`$XDG_STATE_HOME` moves it). It is used only for the addresses that
 were named at the login, or some of them, and only with the same authorities and server name. `node join` and `node listen` use no session.

@@ -10,6 +10,7 @@
 #include "client/cli/parser/values.h"
 #include "client/cli/settings/environment.h"
 #include "client/cli/settings/password.h"
+#include "client/cli/settings/try_timeout.h"
 #include "client/tokens/token_options.h"
 
 namespace jangada::client {
@@ -45,7 +46,8 @@ Status AddStoredSession(const Connection& connection, SecurityOptions* options) 
   const std::string certificate = AbsolutePath(options->cert_file);
   if (!certificate.empty() && certificate != session->certificate) return {};
   if (IsOtherClusterAtLoopback(*session, connection)) return {};
-  options->token_callback = SessionTokens(store, *cluster);
+  TRY_ASSIGN(const std::string secret, ReadSecretOfLogin(connection.security));
+  options->token_callback = SessionTokens(store, *cluster, secret);
   return {};
 }
 
@@ -56,13 +58,22 @@ bool NamesIdentity(const SecuritySettings& settings) {
          !settings.oidc_client_secret_file.empty();
 }
 
+bool HasSecretOfLogin(const SecuritySettings& settings) {
+  return !settings.oidc_client_secret_file.empty() && settings.oidc_client_id.empty();
+}
+
+Result<std::string> ReadSecretOfLogin(const SecuritySettings& settings) {
+  if (!HasSecretOfLogin(settings)) return std::string();
+  return ReadClientSecret(settings.oidc_client_secret_file);
+}
+
 Status AddNamedTokenSource(const SecuritySettings& settings, bool may_block,
                            SecurityOptions* options) {
   options->token_file = settings.token_file;
   const std::string& secret_file = settings.oidc_client_secret_file;
   if (secret_file.empty()) return {};
   if (settings.oidc_client_id.empty()) {
-    return Invalid("--oidc-client-secret-file needs --oidc-client-id");
+    return Invalid("--oidc-client-secret-file needs --oidc-client-id, or `jangada login` first");
   }
   if (secret_file == "-" && !may_block) return Invalid("the client secret is standard input");
   TRY_ASSIGN(const std::string secret, ReadClientSecret(secret_file));
@@ -80,6 +91,11 @@ Status AddNamedTokenSource(const SecuritySettings& settings, bool may_block,
 Status AddTokenSource(const Connection& connection, int64_t timeout_ms, bool may_block,
                       SecurityOptions* options) {
   if (!NamesIdentity(connection.security)) return AddStoredSession(connection, options);
+  if (HasSecretOfLogin(connection.security) &&
+      (may_block || connection.security.oidc_client_secret_file != "-")) {
+    TRY(AddStoredSession(connection, options));
+    if (options->token_callback) return {};
+  }
   const SecurityOptions tls = *options;
   TRY(AddNamedTokenSource(connection.security, may_block, options));
   ClientCredentials& oidc = options->oidc;
@@ -97,7 +113,9 @@ Status AddTokenSource(const Connection& connection, int64_t timeout_ms, bool may
 Result<LoginView> AskForProvider(const std::vector<std::string>& bootstrap, SecurityOptions tls,
                                  int64_t timeout_ms) {
   TRY_ASSIGN(tls.tls, TokensNeedTls(tls, bootstrap));
-  TRY_ASSIGN(const auto client, Client::Make({.bootstrap = bootstrap, .security = std::move(tls)}));
+  TRY_ASSIGN(const auto client, Client::Make({.bootstrap = bootstrap,
+                                              .try_timeout_ms = TryTimeoutMs(timeout_ms),
+                                              .security = std::move(tls)}));
   return DescribeLogin(*client, timeout_ms);
 }
 

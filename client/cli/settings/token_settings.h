@@ -15,6 +15,11 @@ namespace jangada::client {
 /// Whether a user, a token file or a client's secret is given. These come before a session.
 bool NamesIdentity(const SecuritySettings& settings);
 
+/// A client's secret without its id belongs to the client through which people log in.
+bool HasSecretOfLogin(const SecuritySettings& settings);
+/// That secret; empty: there is none.
+Result<std::string> ReadSecretOfLogin(const SecuritySettings& settings);
+
 /// Adds the source to `options`, if there is one. `may_block`: the secret may be standard input.
 Status AddTokenSource(const Connection& connection, int64_t timeout_ms, bool may_block,
                       SecurityOptions* options);

@@ -105,8 +105,10 @@ void ProviderClient::Redeem(const std::string& caller, const Code& code,
                               {"redirect_uri", code.redirect_uri},
                               {"code_verifier", code.verifier}};
     TRY_ASSIGN(const oauth::TokenAnswer answer, Grant(url, grant, code.code));
-    TRY(CheckIdToken(answer.id_token, options_.issuer, options_.client.id, code.nonce));
-    return TokensOf(answer, ClockUs(CLOCK_REALTIME) / 1000);
+    const int64_t wall_now_ms = ClockUs(CLOCK_REALTIME) / 1000;
+    TRY(CheckIdToken(answer.id_token, options_.issuer, options_.client.id, code.nonce,
+                     wall_now_ms));
+    return TokensOf(answer, options_.trusted, wall_now_ms);
   };
   Ask<Tokens>(for_strangers_, caller, request, std::move(done));
 }
@@ -117,7 +119,7 @@ void ProviderClient::Refresh(const std::string& caller, const std::string& refre
     const http::Form grant = {{"grant_type", "refresh_token"}, {"refresh_token", refresh_token}};
     TRY_ASSIGN(oauth::TokenAnswer answer, Grant(url, grant, refresh_token));
     if (answer.refresh_token.empty()) answer.refresh_token = refresh_token;  // RFC 6749, section 6
-    return TokensOf(answer, ClockUs(CLOCK_REALTIME) / 1000);
+    return TokensOf(answer, options_.trusted, ClockUs(CLOCK_REALTIME) / 1000);
   };
   Ask<Tokens>(for_sessions_, caller, request, std::move(done));
 }

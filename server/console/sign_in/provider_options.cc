@@ -10,7 +10,9 @@ Result<ProviderOptions> ReadProviderOptions(const Config::Oidc& oidc) {
   ProviderOptions options{.issuer = oidc.issuer,
                           .client = {.id = oidc.console_client_id},
                           .scopes = oidc.scopes,
-                          .ca_file = oidc.ca_file};
+                          .ca_file = oidc.ca_file,
+                          .trusted = oidc.more_issuers};
+  options.trusted.push_back(static_cast<const IssuerConfig&>(oidc));
   if ((" " + oidc.scopes + " ").find(" openid ") == std::string::npos) {
     options.scopes = oidc.scopes.empty() ? "openid" : "openid " + oidc.scopes;
   }

@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/oauth.h"
 #include "base/result.h"
@@ -17,7 +18,8 @@ struct ProviderOptions {
   oauth::Client client;
   std::string scopes;  // "openid" is among them
   std::string ca_file;
-  std::optional<Site> site = {};  // nullopt: each request tells
+  std::optional<Site> site = {};           // nullopt: each request tells
+  std::vector<IssuerConfig> trusted = {};  // all issuers whose tokens the node accepts
 };
 
 /// Reads the secret's file. kInvalidArgument names the option that is wrong.

@@ -1,6 +1,8 @@
 #include "server/security/oidc/verifier.h"
 
 #include <algorithm>
+#include <cctype>
+#include <deque>
 #include <sstream>
 #include <utility>
 #include <vector>
@@ -56,29 +58,63 @@ Status CheckHeader(const Json& header) {
   }
   if (header.contains("crit")) return Grant::Refusal("the token needs extensions (crit)");
   // Providers sign notices of logouts and of other events with the same keys.
-  const std::string type = TextIn(header, "typ");
+  std::string type = TextIn(header, "typ");
+  for (char& letter : type) {  // RFC 7515, section 4.1.9
+    letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  }
   if (type.ends_with("+jwt") && type != "at+jwt" && type != "application/at+jwt") {
     return Grant::Refusal("the token is of the type " + Shown(type) + "; send an access token");
   }
   return {};
 }
 
-/// The claim of exactly that name, or else the one that its dots lead to. Null: there is none.
-const Json* FindClaim(const Json& claims, const std::string& name) {
-  const Json* within = &claims;
-  for (size_t begin = 0; !name.empty();) {
-    if (const auto whole = within->find(name.substr(begin)); whole != within->end()) return &*whole;
-    const size_t dot = name.find('.', begin);
-    const auto next = within->find(name.substr(begin, dot - begin));
-    if (dot == std::string::npos || next == within->end()) break;
-    within = &*next;
-    begin = dot + 1;
+/// Refuses what is signed like an access token, but does not entitle whoever holds it.
+Status CheckIsBearerToken(const Json& claims) {
+  // RFC 8705, section 3; RFC 9449, section 7.2.
+  if (const auto key = claims.find("cnf"); key != claims.end() && !key->is_null()) {
+    return Grant::Refusal(
+        "the token is bound to a key or a certificate (cnf), which this node cannot check; have "
+        "the provider issue a bearer token");
   }
-  return nullptr;
+  // RFC 8417. Such a notice need not have a type.
+  if (const auto events = claims.find("events"); events != claims.end() && events->is_object()) {
+    return Grant::Refusal(
+        "the token is a notice of a logout or another event; send an access token");
+  }
+  return {};
+}
+
+struct FoundClaim {
+  const Json* value = nullptr;  // null: there is none
+  bool is_unreadable = false;   // the dots lead into a value that is no object
+};
+
+/// The claim of exactly that name, or else the one that its dots lead to. The names on the way may
+/// have dots themselves, as "kubernetes.io" has.
+FoundClaim FindClaim(const Json& claims, const std::string& name) {
+  FoundClaim found;
+  std::deque<std::pair<const Json*, std::string>> paths;  // an object, and what to find in it
+  if (!name.empty()) paths.emplace_back(&claims, name);
+  for (; !paths.empty(); paths.pop_front()) {
+    const auto& [within, rest] = paths.front();
+    if (const auto whole = within->find(rest); whole != within->end() && !whole->is_null()) {
+      return {.value = &*whole};
+    }
+    for (size_t dot = rest.find('.'); dot != std::string::npos; dot = rest.find('.', dot + 1)) {
+      const auto next = within->find(rest.substr(0, dot));
+      if (next == within->end() || next->is_null()) continue;
+      if (next->is_object()) {
+        paths.emplace_back(&*next, rest.substr(dot + 1));
+      } else {
+        found.is_unreadable = true;
+      }
+    }
+  }
+  return found;
 }
 
 std::string NameIn(const Json& claims, const IssuerConfig& issuer) {
-  const Json* name = FindClaim(claims, issuer.principal_claim);
+  const Json* name = FindClaim(claims, issuer.principal_claim).value;
   return name != nullptr && name->is_string() ? name->get<std::string>() : "";
 }
 
@@ -108,6 +144,13 @@ Result<int64_t> ExpiryOf(const Json& claims, int64_t now_ms) {
 
 Status CheckAudience(const Json& claims, const IssuerConfig& issuer) {
   const auto found = claims.find("aud");
+  // Cognito's access tokens name the client in place of an audience.
+  if (found == claims.end() && TextIn(claims, "token_use") == "access") {
+    const std::string client = TextIn(claims, "client_id");
+    if (!client.empty() && std::ranges::count(issuer.audience, client) > 0) return {};
+    return Grant::Refusal("the token has no audience, and its client_id " + Shown(client) +
+                          " is not in oidc.audience");
+  }
   const auto named = found == claims.end() ? std::vector<std::string>() : TextsOf(*found);
   if (std::ranges::find_first_of(named, issuer.audience) != named.end()) return {};
   std::string list;
@@ -142,11 +185,23 @@ Status CheckName(const std::string& name, const Json& claims, const IssuerConfig
   return {};
 }
 
+bool IsTextOrListOfTexts(const Json& value) {
+  return value.is_string() || (value.is_array() && std::ranges::all_of(value, [](const Json& item) {
+                                 return item.is_string();
+                               }));
+}
+
+/// Without its groups a token would escape the ACLs that deny them something. So one that has
+/// groups which cannot be read is refused.
 Result<std::vector<std::string>> GroupsIn(const Json& claims, const IssuerConfig& issuer) {
   const std::string& claim = issuer.groups_claim;
-  const Json* listed = FindClaim(claims, claim);
+  const auto [listed, is_unreadable] = FindClaim(claims, claim);
+  if (is_unreadable || (listed != nullptr && !IsTextOrListOfTexts(*listed))) {
+    return Grant::Refusal("the token's claim " + Shown(claim) +
+                          " is no text and no list of texts; have the provider send the names of "
+                          "the groups, or change oidc.groups_claim");
+  }
   if (listed == nullptr) {
-    // Without its groups the token would escape the ACLs that deny them something.
     const auto elsewhere = claims.find("_claim_names");
     if ((elsewhere != claims.end() && elsewhere->contains(claim)) ||
         (claim == "groups" && claims.contains("hasgroups"))) {
@@ -166,6 +221,7 @@ Result<std::vector<std::string>> GroupsIn(const Json& claims, const IssuerConfig
 Result<Grant> GrantOf(const Json& claims, const IssuerConfig& issuer,
                       std::span<const TrustedIssuer> issuers, int64_t now_ms) {
   Grant grant;
+  TRY(CheckIsBearerToken(claims));
   TRY(CheckAudience(claims, issuer));
   TRY_ASSIGN(grant.expires_at_ms, ExpiryOf(claims, now_ms));
   grant.name = NameIn(claims, issuer);
@@ -230,6 +286,14 @@ Verdict Verify(std::string_view token, std::span<const TrustedIssuer> issuers, i
                          ", or no longer does; get a new token"),
           std::move(claimed),
           Verdict::MissingKey{static_cast<size_t>(issuer - issuers.begin()), id}};
+}
+
+bool IsAddressedTo(std::span<const IssuerConfig> issuers, std::string_view token) {
+  const Result<Jwt> jwt = ReadJwt(token);
+  return jwt.ok() && std::ranges::any_of(issuers, [&jwt](const IssuerConfig& issuer) {
+           return issuer.issuer == TextIn(jwt->claims, "iss") &&
+                  CheckAudience(jwt->claims, issuer).ok();
+         });
 }
 
 }  // namespace jangada::server::security::oidc

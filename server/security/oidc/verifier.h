@@ -45,4 +45,8 @@ struct Verdict {
 
 Verdict Verify(std::string_view token, std::span<const TrustedIssuer> issuers, int64_t now_ms);
 
+/// Whether the token names one of these issuers and one of that issuer's audiences. This proves
+/// nothing, since no signature is checked; it serves to choose among a provider's tokens.
+bool IsAddressedTo(std::span<const IssuerConfig> issuers, std::string_view token);
+
 }  // namespace jangada::server::security::oidc

@@ -128,7 +128,7 @@ TEST(SiteTest, ParametersAreDecodedAndABrowserIsSentOnlyToASafeEndpoint) {
 
 TEST(ConsoleTokensTest, TheIdTokenMustNameTheIssuerTheClientAndTheNonce) {
   const auto fits = [](const char* claims) {
-    return CheckIdToken(JwtWith(claims), "i", "c", "n").ok();
+    return CheckIdToken(JwtWith(claims), "i", "c", "n", /*wall_now_ms=*/0).ok();
   };
   EXPECT_TRUE(fits(R"({"iss":"i","aud":"c","nonce":"n"})"));
   EXPECT_TRUE(fits(R"({"iss":"i","aud":["b","c"],"nonce":"n"})"));
@@ -141,11 +141,11 @@ TEST(ConsoleTokensTest, TheIdTokenMustNameTheIssuerTheClientAndTheNonce) {
 
 TEST(ConsoleTokensTest, TheLifetimeIsTheBearersAndTokensAreBounded) {
   oauth::TokenAnswer answer{.access_token = "a.b.c", .id_token = JwtWith(R"({"exp":5})")};
-  EXPECT_EQ(TokensOf(answer, 1000)->lifetime_ms, 4000);
-  EXPECT_EQ(TokensOf(answer, 9000)->lifetime_ms, 0);
+  EXPECT_EQ(TokensOf(answer, {}, 1000)->lifetime_ms, 4000);
+  EXPECT_EQ(TokensOf(answer, {}, 9000)->lifetime_ms, 0);
   answer.refresh_token.assign(oauth::kMaxTokenBytes + 1, 'r');
-  EXPECT_FALSE(TokensOf(answer, 0).ok());
-  EXPECT_FALSE(TokensOf({.access_token = "opaque"}, 0).ok());
+  EXPECT_FALSE(TokensOf(answer, {}, 0).ok());
+  EXPECT_FALSE(TokensOf({.access_token = "opaque"}, {}, 0).ok());
 }
 
 }  // namespace

@@ -23,6 +23,7 @@ CLIENT = "console"
 SECRET = "the client's: secret"
 WHO_AM_I = "/api/v1/Auth/WhoAmI"
 PATIENCE = 60
+BOUND = {"cnf": {"jkt": "A"}}  # the claim of a token that is addressed to the node, which refuses it
 
 
 class Provider(IdentityProvider):
@@ -221,9 +222,9 @@ class FlowTest(SignInCase):
         self.assert_refused(alice.come_back(alice.begin() | {"error_description": "<b>no</b>"}), 403,
                             r"access_denied \(<b>no</b>\).*ask its administrator")
         self.provider.reset()
-        for_another = self.provider.token("alice", aud="payroll")
-        self.provider.change = lambda tokens, form: tokens | {"access_token": for_another}
-        self.assert_refused(alice.sign_in(), 403, "does not accept.*audience")
+        bound = self.provider.token("alice", **BOUND)
+        self.provider.change = lambda tokens, form: tokens | {"access_token": bound}
+        self.assert_refused(alice.sign_in(), 403, "does not accept.*bound to a key")
         self.provider.change = lambda tokens, form: {"error": "invalid_grant", "error_description": form["code"]}
         self.assert_refused(alice.sign_in(), 403, "refuses")
         self.provider.change = lambda tokens, form: {"error": "invalid_client"}
@@ -235,6 +236,25 @@ class FlowTest(SignInCase):
     def test_the_id_token_stands_in_for_an_access_token_that_is_no_jwt(self):
         self.provider.change = lambda tokens, form: tokens | {"access_token": "opaque"}
         self.assertEqual(self.signed_in().who(), "User:oidc:alice")
+
+    def test_the_id_token_does_not_stand_in_for_an_access_token_whose_groups_cannot_be_read(self):
+        access_token = self.provider.token("alice", groups={"guests": 1})
+        self.provider.change = lambda tokens, form: tokens | {"access_token": access_token}
+        self.assert_refused(self.visitor().sign_in(), 403, "no list of texts")
+
+    def test_an_id_token_that_has_expired_or_is_another_clients_is_refused(self):
+        for claims, sentence in (({"exp": 1}, "ID token has expired"), ({"azp": "another"}, "for another client")):
+            visitor = self.visitor()
+            visitor.begin()  # which waits for the discovery
+            asked = parameters(visitor.send("/sign-in").headers["Location"])
+            id_token = self.provider.token("alice", aud=CLIENT, nonce=asked["nonce"], **claims)
+            self.provider.change = lambda tokens, form, id_token=id_token: tokens | {"id_token": id_token}
+            back = visit_provider(f"{self.provider.issuer}/authorize?{urllib.parse.urlencode(asked)}")
+            self.assert_refused(visitor.come_back(parameters(back)), 400, sentence)
+
+    def test_a_session_may_use_the_decoder(self):
+        answer = self.signed_in().send("/api/decode", json.dumps({"format": "FIELD_NUMBERS", "values": ["CJYB"]}))
+        self.assertEqual(answer.status, 200, answer.text)
 
     def test_calls_share_one_refresh(self):
         alice = self.with_expired_token()
@@ -251,7 +271,7 @@ class FlowTest(SignInCase):
         self.provider.is_away = True
         self.assertEqual(alice.who(), 503)
         self.provider.reset()
-        spoiled = [{"access_token": self.provider.token("alice", aud="payroll")}]
+        spoiled = [{"access_token": self.provider.token("alice", **BOUND)}]
         self.provider.change = lambda tokens, form: tokens | (spoiled.pop() if spoiled else {})
         self.assertEqual(wait_until(lambda: (who := alice.who()) != 503 and who, PATIENCE, "the session", 0.1),
                          "User:oidc:alice")
@@ -259,7 +279,7 @@ class FlowTest(SignInCase):
 
     def test_a_session_ends_when_its_refresh_or_its_new_token_is_refused(self):
         for change, cause, grants in (({"error": "invalid_grant"}, "invalid_grant", 1),
-                                      ({"access_token": self.provider.token("alice", aud="payroll")}, "audience", 2)):
+                                      ({"access_token": self.provider.token("alice", **BOUND)}, "bound", 2)):
             self.provider.reset()
             alice = self.with_expired_token()
             self.provider.change = lambda tokens, form, change=change: tokens | change

@@ -99,7 +99,7 @@ class VerifierTest : public testing::Test {
 
 TEST_F(VerifierTest, GivesPrincipalGroupsAndExpiry) {
   const Verdict verdict =
-      Judge(TokenWith({{"groups", {"ops", "dev", "ops", 7}}, {"aud", {"x", "kafka"}}}));
+      Judge(TokenWith({{"groups", {"ops", "dev", "ops"}}, {"aud", {"x", "kafka"}}}));
   ASSERT_TRUE(verdict.grant.ok()) << verdict.grant.error().message;
   EXPECT_EQ(verdict.grant->principal, "User:oidc:alice");
   EXPECT_THAT(*verdict.grant->groups, ElementsAre("Group:oidc:dev", "Group:oidc:ops"));
