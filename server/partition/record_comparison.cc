@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/check.h"
 #include "server/partition/producers.h"
@@ -10,10 +11,15 @@
 namespace jangada::server {
 namespace {
 
-bool HaveEqualContent(const storage::RecordView& a, const storage::RecordView& b) {
-  if (a.key != b.key || a.value != b.value || a.header_count != b.header_count) return false;
+/// An interceptor that sees a retry again, as sarama's do, appends its headers once more.
+bool Repeats(const storage::RecordView& retry, const storage::RecordView& stored) {
+  if (retry.key != stored.key || retry.value != stored.value) return false;
+  if (retry.header_count < stored.header_count) return false;
+  if (retry.headers.starts_with(stored.headers)) return true;
   // A length has more than one encoding as a varint.
-  return a.headers == b.headers || storage::DecodeHeaders(a) == storage::DecodeHeaders(b);
+  std::vector<storage::Header> first_headers = storage::DecodeHeaders(retry);
+  first_headers.resize(static_cast<size_t>(stored.header_count));
+  return first_headers == storage::DecodeHeaders(stored);
 }
 
 /// Walks once through the repeated batch, while the stored batches are passed to it in order.
@@ -52,7 +58,7 @@ class RecordMatcher {
     while (next_index_ <= index) {
       TRY_ASSIGN(const storage::RecordView* record, walker_.Next());
       if (next_index_++ < index) continue;
-      result_.differs = !record || !HaveEqualContent(*record, stored);
+      result_.differs = !record || !Repeats(*record, stored);
       if (!result_.differs) ++result_.equal_records;
     }
     return {};

@@ -1,7 +1,7 @@
 // Compares a batch that repeats sequence numbers with the stored batches that have those numbers:
-// keys, values and headers, record by record. Timestamps, compression and the borders of batches do
-// not count, because clients change them when they retry. A pure function that decompresses, so it
-// never runs on a shard.
+// keys, values and headers, record by record. Timestamps, compression, the borders of batches and
+// headers behind the stored ones do not count, because clients change them when they retry. A pure
+// function that decompresses, so it never runs on a shard.
 #pragma once
 
 #include <cstddef>

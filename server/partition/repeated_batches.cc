@@ -18,7 +18,7 @@ constexpr troubles::Trouble kSequencesReused{
     .severity = troubles::Severity::kNotice,
     .what = "refused batches that reuse sequence numbers",
     .impact = "they were not written, and their producers got an error",
-    .next = "its log names the producers; look for a client that was copied by a fork"};
+    .next = "its log names the producers; look for a forked client, or kafkajs without keys"};
 
 constexpr troubles::Trouble kSequencesUnverifiable{
     .kind = "sequences_unverifiable",

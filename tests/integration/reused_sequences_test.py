@@ -119,6 +119,25 @@ class ReusedSequencesTest(unittest.TestCase):
             self.assertIn(f'jangada_troubles_total{{kind="{kind}"}}', self.cluster.page(1, "/metrics"))
         self.assertIn(f"refused a batch topic={self.topic}", self.cluster.members[1].log.read_text())
 
+    def test_producer_ids_fit_a_javascript_number_and_are_no_plain_serial_numbers(self):
+        for node in (1, 2, 3):
+            producer_id = self.stub(node).InitProducer(log_pb2.InitProducerRequest(), timeout=WAIT).producer_id
+            self.assertTrue(2**52 <= producer_id < 2**53, producer_id)
+
+    def test_a_retry_may_have_further_headers_behind_the_stored_ones(self):
+        producer_id = self.stub(1).InitProducer(log_pb2.InitProducerRequest(), timeout=WAIT).producer_id
+
+        def with_headers(names, value="a"):
+            request = self.request(producer_id, 0, value)
+            request.records[0].headers.extend(common_pb2.RecordHeader(key=name, value=b"1") for name in names)
+            return request
+
+        self.stub(1).Produce(with_headers("xy"), timeout=WAIT)
+        self.assertTrue(self.stub(1).Produce(with_headers("xyy"), timeout=WAIT).duplicate)
+        for other in (with_headers("x"), with_headers("yxy"), with_headers("xzy"), with_headers("xyy", "b")):
+            self.assertEqual(self.errors(other), {("UNKNOWN_PRODUCER", False, False)})
+        self.assertEqual(self.values(), ["a"])
+
     def python_producer_id(self):
         """Of a producer that has written "first"; a copy of its process would go on with it."""
         self.client.produce(self.topic, "first")
