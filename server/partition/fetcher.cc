@@ -237,6 +237,7 @@ void Fetcher::OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int6
     return StartFetch(std::move(fetch));
   }
   FetchResult result = ResultOf(fetch, entries);
+  if (read->is_pending) result.next_offset = fetch.offset;
   if (fetch.read_committed && !result.batches.empty()) {
     for (const storage::AbortedTransaction& one : read->aborted) {
       result.aborted.push_back({one.producer_id, one.first_offset});

@@ -99,7 +99,7 @@ struct FetchResult {
   /// With read_committed: the aborted transactions that reach into `batches`, in the order of their
   /// markers.
   std::vector<AbortedRecords> aborted = {};
-  /// Where reading goes on, once batches were taken out (visible_batches.h); -1: behind the last.
+  /// -1, or where reading goes on: after visible_batches.h, or while the bucket is being read.
   int64_t next_offset = -1;
   std::optional<NodeId> read_from = {};  // see FetchRequest::nearer
   Uuid topic_id = {};                    // of the topic that was read; the gRPC API sets it

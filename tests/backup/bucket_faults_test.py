@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import subprocess
+import time
 import unittest
 
 import jangada
@@ -31,6 +32,17 @@ DISK_MIB = 256
 
 def causes(cluster):
     return {cause["kind"] for cause in json.loads(cluster.run("status", "-o", "json", check=False))["causes"]}
+
+
+def read_as_brod(cluster, topic, end, max_wait_ms):
+    """The offsets that Erlang's client gets. It takes a partition without records or an error for a gap."""
+    offsets, offset, deadline = [], 0, time.monotonic() + PATIENCE
+    while offset < end and time.monotonic() < deadline:
+        answer = raw_kafka.fetch(cluster.port("kafka"), [topic], max_wait_ms, offset=offset, min_bytes=0).get(topic)
+        if answer and answer.error != KafkaError.NOT_LEADER_FOR_PARTITION:
+            offsets += (read := [one for one in raw_kafka.offsets_in(answer.batches) if one >= offset])
+            offset = read[-1] + 1 if read else offset + 1
+    return offsets
 
 
 class BucketFaultsTest(BucketCase):
@@ -85,6 +97,35 @@ class BucketFaultsTest(BucketCase):
         with Reader(cluster, "remote", {"fetch.wait.max.ms": 500}) as reader:
             self.assertEqual(reader.read(len(sent)), sent)
         self.assertLessEqual(cluster.requests("gets"), 2 * len(self.chunks(cluster, "remote")))  # a footer and a block
+
+    def test_no_answer_before_the_end_is_empty_without_an_error(self):
+        cluster = self.start("object_storage.chunk_age_ms=200")
+        cluster.create("remote", *tiered(100))
+        produce(cluster, "remote", sent := values(50))
+        await_tiered(cluster, "remote")
+        retry = raw_kafka.Fetched(error=KafkaError.NOT_LEADER_FOR_PARTITION, batches=b"")
+
+        def fetch(max_wait_ms):
+            return raw_kafka.fetch(cluster.port("kafka"), ["remote"], max_wait_ms, min_bytes=0)["remote"]
+
+        self.bucket.set_faults(shares={"denied": 1.0}, only=["get"])
+        self.assertEqual(fetch(5000), retry)
+        self.bucket.set_faults(held=True, only=["get"])
+        cluster.restart(1)  # which forgets the failure
+        listed_offset(cluster, "remote", raw_kafka.LATEST)
+        began = time.monotonic()
+        self.assertEqual(fetch(300), retry)
+        self.assertGreater(time.monotonic() - began, 0.29)
+
+        self.bucket.set_faults(delay_s=0.3, only=["get"])
+        cluster.restart(1)  # which ends the download
+        self.assertEqual(read_as_brod(cluster, "remote", len(sent), max_wait_ms=100), list(range(len(sent))))
+        self.assertEqual(raw_kafka.fetch(cluster.port("kafka"), ["remote"], 0, offset=len(sent), min_bytes=0),
+                         {"remote": raw_kafka.Fetched(error=0, batches=b"")})
+
+        cluster.do("quota", "set", "--for-user", "ANONYMOUS", "--fetch", "100")
+        wait_until(lambda: raw_kafka.fetch(cluster.port("kafka"), ["remote"], 0) == {}, PATIENCE,
+                   "a throttled answer that names no partition")
 
     def test_our_readers_wait_for_a_failing_bucket_and_a_queue_goes_on_with_its_other_records(self):
         cluster = self.start("object_storage.chunk_age_ms=200")

@@ -28,10 +28,11 @@ def list_offset(port: int, topic: str, timestamp: int, partition: int = 0) -> tu
 
 
 def fetch(port: int, topics: Sequence[str], max_wait_ms: int, partition: int = 0, offset: int = 0,
-          max_bytes: int = 1 << 20) -> dict[str, Fetched]:
+          max_bytes: int = 1 << 20, min_bytes: int = 1) -> dict[str, Fetched]:
     """The same partition and offset of each topic."""
     asked = [string(topic) + array([struct.pack(">iqi", partition, offset, max_bytes)]) for topic in topics]
-    reply = call(port, FETCH_V4, struct.pack(">iiiib", -1, max_wait_ms, 1, len(topics) * max_bytes, 0) + array(asked))
+    limits = struct.pack(">iiiib", -1, max_wait_ms, min_bytes, len(topics) * max_bytes, 0)
+    reply = call(port, FETCH_V4, limits + array(asked))
     reply.take("i")  # throttle time
     answers = {}
     for _ in reply.array():
@@ -39,3 +40,13 @@ def fetch(port: int, topics: Sequence[str], max_wait_ms: int, partition: int = 0
         reply.read(16 * len(reply.array()))  # aborted transactions
         answers[topic] = Fetched(error, reply.read(len(reply.array())))
     return answers
+
+
+def offsets_in(batches: bytes) -> list[int]:
+    """REQUIRES: the batches are complete, and compaction has not thinned them."""
+    offsets: list[int] = []
+    while batches:
+        base_offset, length, _, _, _, _, last_delta = struct.unpack_from(">qiibIhi", batches)
+        offsets += range(base_offset, base_offset + last_delta + 1)
+        batches = batches[12 + length:]
+    return offsets

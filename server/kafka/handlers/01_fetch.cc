@@ -4,7 +4,8 @@
 // max_wait_ms, unless something is wrong with a partition. For read_committed the log ends at the
 // last stable offset, and the aborted transactions among the batches are named. From v13 on topics
 // are named by id. A reader that names its rack (from v11 on) reads from a replica there:
-// nearest_replica.h. The cluster's own topics are read as empty ones.
+// nearest_replica.h. The cluster's own topics are read as empty ones. An answer that would be empty
+// for want of a download waits whatever min_bytes says, and then is an error that clients retry.
 #include "server/kafka/handlers/fetch_work.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/throttling.h"

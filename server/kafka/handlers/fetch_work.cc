@@ -12,7 +12,6 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr int16_t kFirstWithStorageError = 6;
 constexpr int16_t kFirstWithIds = 13;
 /// Read ahead by one partition that a fetch waited for.
 constexpr size_t kWaitReadBytes = 1 << 20;
@@ -89,15 +88,15 @@ void FetchWork::Admit(Part part, const FetchRequest::Partition& asked, const Clu
 
 void FetchWork::Fail(const Part& part, Code code) {
   urgent_ = true;
-  const bool unknown_to_client =
-      code == Code::kKafkaStorageError && call_.version() < kFirstWithStorageError;
-  AnswerOf(part).error_code = unknown_to_client ? Code::kNotLeaderOrFollower : code;
+  // Versions before 6 do not know the storage error, and kafka-go does not retry it.
+  AnswerOf(part).error_code = code == Code::kKafkaStorageError ? Code::kNotLeaderOrFollower : code;
 }
 
 /// Replaces what the part had. REQUIRES: the lock, or nobody else yet.
 void FetchWork::Take(Part* part, Result<FetchResult> result) {
   bytes_ -= std::exchange(part->bytes, 0);
   part->batches.clear();
+  part->is_downloading = result.ok() && result->next_offset == part->offset;
   if (!result.ok()) return Fail(*part, ReadCodeOf(result.error().code));
   FetchResponse::Partition& answer = AnswerOf(*part);
   answer.high_watermark = result->high_watermark;
@@ -173,6 +172,7 @@ void FetchWork::AfterReading() {
   bool wait = false;
   {
     const std::lock_guard lock(mutex_);
+    if (OwesDownloadOnly()) min_bytes_ = std::max<size_t>(min_bytes_, 1);
     wait = !urgent_ && bytes_ < min_bytes_ && left_us > 0;
     share_.ShrinkTo(bytes_);
   }
@@ -239,8 +239,19 @@ void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result
 
 // ---- the answer ----
 
+/// Whether the answer would be empty only because a download has not ended. REQUIRES: the lock.
+bool FetchWork::OwesDownloadOnly() const {
+  return !urgent_ && bytes_ == 0 && std::ranges::any_of(parts_, &Part::is_downloading);
+}
+
 void FetchWork::Finish() {
   const std::lock_guard lock(mutex_);
+  // Some clients take an empty answer before the end for a gap, and skip records.
+  if (OwesDownloadOnly()) {
+    for (const Part& part : parts_) {
+      if (part.is_downloading) Fail(part, Code::kNotLeaderOrFollower);
+    }
+  }
   // What a wait brought was not reserved before, nor a batch that is larger than was asked for.
   const bool has_room = share_.TryResize(bytes_);
   if (!has_room) response_.throttle_time_ms = kNoRoomPauseMs;
@@ -262,6 +273,8 @@ void FetchWork::Finish() {
     }
   }
   NameLeaders();
+  // As Kafka does when it throttles: a partition that is left out cannot be taken for a gap.
+  if (response_.throttle_time_ms > 0 && bytes == 0 && !urgent_) response_.topics.clear();
   share_.ShrinkTo(bytes);
   call_.Answer(response_, std::move(share_));
   // Waits that were given up keep this object a little longer: not what it holds.

@@ -33,8 +33,9 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     size_t max_bytes = 0;
     std::vector<FetchedBatch> batches;
     std::vector<AbortedRecords> aborted;
-    size_t bytes = 0;    // of its batches
-    size_t awaited = 0;  // bytes that the wait under way asked it for
+    size_t bytes = 0;             // of its batches
+    size_t awaited = 0;           // bytes that the wait under way asked it for
+    bool is_downloading = false;  // it has records, but only the bucket holds them yet
     NearestReplica::Route route = {};
   };
 
@@ -57,6 +58,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void OnWaited(uint64_t wait, size_t index, Result<FetchResult> result);
 
   void Finish();
+  bool OwesDownloadOnly() const;
   void NameLeaders();
 
   Call<FetchRequest> call_;

@@ -22,15 +22,6 @@ size_t RecordBytesOf(const FetchResponse& response) {
   return bytes;
 }
 
-void DropRecords(FetchResponse& response) {
-  for (FetchResponse::Topic& topic : response.topics) {
-    for (FetchResponse::Partition& partition : topic.partitions) {
-      if (partition.records) partition.records->parts.clear();
-      if (partition.aborted_transactions) partition.aborted_transactions->clear();
-    }
-  }
-}
-
 }  // namespace
 
 void ApplyQuota(Call<ProduceRequest>& call) {
@@ -65,7 +56,8 @@ void ApplyQuota(Call<FetchRequest>& call) {
     const quotas::Receipt receipt =
         throttle->Charge(Direction::kFetch, {principal, client_id}, RecordBytesOf(response),
                          shared.NowUs(), quotas::kMaxFetchDebtUs);
-    if (!receipt.charged) DropRecords(response);
+    // As Kafka's: some clients take a partition without records before its end for a gap.
+    if (!receipt.charged) response.topics.clear();
     if (receipt.debt_us == 0) return;
     const int64_t pause_us = std::min(receipt.debt_us, quotas::kMaxFetchPauseUs);
     connection->Mute(pause_us);

@@ -229,8 +229,7 @@ TEST_F(KafkaFetch, AnAddressThatHoldsTheWholeBudgetGetsNoRecordsAndIsAskedToWait
   own.GrowTo(kMaxKafkaFetchBytesInFlight);
   const FetchResponse response = Ask(FetchOf({0}), 11);
   EXPECT_GT(response.throttle_time_ms, 0);
-  EXPECT_EQ(response.topics[0].partitions[0].error_code, Code::kNone);
-  EXPECT_EQ(response.topics[0].partitions[0].records->size(), 0U);
+  EXPECT_TRUE(response.topics.empty()) << "an empty partition could be taken for a gap";
   own = {};
   EXPECT_GT(Ask(FetchOf({0}), 11).topics[0].partitions[0].records->size(), 0U);
 }

@@ -187,9 +187,10 @@ TEST_F(KafkaQuotas, AFetchIsCutToTheQuotaAndIsEmptyDeepInDebt) {
   std::vector<std::pair<size_t, int32_t>> batches_and_pauses;  // those in tenths of a second
   for (int i = 0; i < 8; ++i) {
     const FetchResponse response = Ask(FetchAll(), 11);
-    EXPECT_EQ(response.topics.at(0).partitions.at(0).high_watermark, 5);
-    batches_and_pauses.emplace_back(RecordBytes(response) / batch_bytes,
-                                    response.throttle_time_ms / 100);
+    const size_t batches = response.topics.empty() ? 0 : RecordBytes(response) / batch_bytes;
+    EXPECT_EQ(batches == 0, response.topics.empty())
+        << "an empty partition could be taken for a gap";
+    batches_and_pauses.emplace_back(batches, response.throttle_time_ms / 100);
   }
   EXPECT_EQ(batches_and_pauses,
             (std::vector<std::pair<size_t, int32_t>>{
