@@ -39,7 +39,7 @@ enum class ErrorCode {
   kUnavailable,
   kThrottled,
   kDiskFull,
-  kShuttingDown,
+  kShuttingDown,  // unlike those above, it may end a write that has been applied, or will be
   // Outcome unknown: it may have been done, or may yet be.
   kTimeout,
   // Serious failures.

@@ -4,6 +4,22 @@ jangada_library(jangada_grpc_wire
   PUBLIC jangada_base jangada_messages grpc++ grpc gpr
   PRIVATE jangada_record_batch)
 
+# The messages of the standard health service.
+find_package(Protobuf REQUIRED)
+set(health_folder ${CMAKE_CURRENT_BINARY_DIR}/gen)
+file(MAKE_DIRECTORY ${health_folder})
+set(health_sources ${health_folder}/server/grpc/intake/health.pb.h ${health_folder}/server/grpc/intake/health.pb.cc)
+add_custom_command(
+  OUTPUT ${health_sources}
+  COMMAND ${Protobuf_PROTOC_EXECUTABLE} --proto_path=${PROJECT_SOURCE_DIR} --cpp_out=${health_folder}
+    server/grpc/intake/health.proto
+  DEPENDS intake/health.proto
+  COMMENT "Generating code for server/grpc/intake/health.proto")
+add_library(jangada_health_messages STATIC ${health_sources})
+target_compile_options(jangada_health_messages PRIVATE -w -g0)
+target_include_directories(jangada_health_messages SYSTEM PUBLIC ${health_folder})
+target_link_libraries(jangada_health_messages PUBLIC ${Protobuf_LIBRARIES})
+
 # The gRPC services: see grpc_server.h.
 jangada_library(jangada_grpc
   SOURCES grpc_server.cc
@@ -25,5 +41,6 @@ jangada_library(jangada_grpc
     admin/listener_checks.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc
   PUBLIC jangada_base jangada_reports
   PRIVATE jangada_grpc_wire jangada_workers jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster
+    jangada_health_messages
     jangada_diagnosis jangada_queue_messages jangada_quotas jangada_proto jangada_record_batch jangada_visible_batches grpc++_reflection jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -1,21 +1,18 @@
 #include "server/grpc/intake/health.h"
 
-#include <google/protobuf/wrappers.pb.h>
-
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 
 #include "server/grpc/intake/expand.h"
+#include "server/grpc/intake/health.pb.h"
 #include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
 namespace {
 
-// The messages of grpc/health/v1/health.proto have one field each, and are encoded as these are.
-using Request = google::protobuf::StringValue;
-using Response = google::protobuf::Int32Value;
-enum class ServingStatus : uint8_t { kServing = 1, kNotServing = 2, kServiceUnknown = 3 };
+using Request = grpc::health::v1::HealthCheckRequest;
+using Response = grpc::health::v1::HealthCheckResponse;
+using ServingStatus = Response::ServingStatus;
 
 constexpr size_t kMaxHealthRequestBytes = 4 << 10;
 
@@ -24,12 +21,12 @@ std::optional<std::string> ServiceIn(grpc::ByteBuffer wire) {
   Request request;
   const bool parsed = Expand(wire, kMaxHealthRequestBytes).ok() &&
                       wire.Length() <= kMaxHealthRequestBytes && ParseRequest(wire, &request).ok();
-  return parsed ? std::optional(request.value()) : std::nullopt;
+  return parsed ? std::optional(request.service()) : std::nullopt;
 }
 
 grpc::ByteBuffer Encode(ServingStatus status) {
   Response response;
-  response.set_value(static_cast<int32_t>(status));
+  response.set_status(status);
   return ToWire(response);
 }
 
@@ -50,8 +47,8 @@ class Health::Call final : public grpc::ServerGenericBidiReactor {
 
  private:
   ServingStatus status() const {
-    if (!is_known_) return ServingStatus::kServiceUnknown;
-    return health_.serving_ ? ServingStatus::kServing : ServingStatus::kNotServing;
+    if (!is_known_) return Response::SERVICE_UNKNOWN;
+    return health_.serving_ ? Response::SERVING : Response::NOT_SERVING;
   }
 
   void OnReadDone(bool ok) override {

@@ -106,6 +106,8 @@ TEST_F(StandardServicesTest, ReflectionListsTheServicesAndShowsTheirFiles) {
   ASSERT_TRUE(Ask(method, Field(4, "jangada.v1.Admin"), &answer).ok());  // file_containing_symbol
   EXPECT_THAT(answer, HasSubstr("jangada/v1/admin.proto"));
   EXPECT_THAT(answer, HasSubstr("SetLogLevel"));
+  ASSERT_TRUE(Ask(method, Field(4, "grpc.health.v1.Health"), &answer).ok());
+  EXPECT_THAT(answer, HasSubstr("HealthCheckResponse"));
 }
 
 }  // namespace
