@@ -240,7 +240,9 @@ command_start() {
   [[ -x "$bin/jangada-server" && -x "$bin/jangada" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server
   for i in ${missing[@]+"${missing[@]}"}; do spawn_node "$i"; done
   if $wait; then wait_until_all_serve; fi
-  say "${#fresh[@]} of $nodes nodes started; clients: -b $(client_address 1)"
+  local addresses=""
+  for ((i = 1; i <= nodes; i++)); do addresses+="${addresses:+,}$(client_address "$i")"; done
+  say "${#fresh[@]} of $nodes nodes started; clients: -b $addresses"
   say "the console: http://127.0.0.1:$((8092 + offset))/"
 }
 

@@ -20,6 +20,7 @@
 #include "client/cli/settings/environment.h"
 #include "client/cli/settings/security_settings.h"
 #include "client/cli/settings/token_settings.h"
+#include "client/cli/settings/try_timeout.h"
 #include "client/cli/stop_signal.h"
 
 namespace jangada::client {
@@ -47,10 +48,10 @@ Error UnknownCommand(const Command& group, const std::string& path, const std::s
 }
 
 Error UnknownOption(const std::string& word, const std::vector<Option>& options) {
-  std::vector<std::string> names;
-  for (const Option& option : options) names.push_back(NamesOf(option).back());
+  const std::string meant = OptionMeantBy(word.substr(0, word.find('=')), options);
   return Invalid("there is no option '" + word + "' before a command" +
-                 DidYouMean(word, names, "; put a command's own options behind it"));
+                 (meant.empty() ? "; put a command's own options behind it"
+                                : "; did you mean '" + meant + "'?"));
 }
 
 // ---- running it ----
@@ -142,6 +143,7 @@ class Run {
     const auto security = CredentialsFor(command, dials, timeout_ms, &connection);
     if (!security.ok()) return Fail(WithWayToNode(security.error(), connection), "");
     auto client = Client::Make({.bootstrap = connection.bootstrap,
+                                .try_timeout_ms = TryTimeoutMs(timeout_ms),
                                 .security = dials ? *security : SecurityOptions(),
                                 .client_id = globals_.client_id});
     if (!client.ok()) return Fail(client.error(), "");
@@ -315,7 +317,7 @@ Result<FoundCommand> FindCommand(const Command& root, const std::vector<Option>&
       const bool takes_next =
           TakesNextWord(found.command->options, word) || TakesNextWord(global_options, word);
       if (takes_next && i + 1 < words.size()) found.rest.push_back(words[++i]);  // also "--help"
-    } else if (word == "--version") {
+    } else if (word == "--version" || (word == "version" && found.path.empty())) {
       found.version = true;
     } else if (word.starts_with('-')) {
       const Option* option = FindOption(global_options, word);

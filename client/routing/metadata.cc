@@ -6,8 +6,9 @@
 namespace jangada::client {
 namespace {
 
-/// Metadata are answered from memory: a node that takes longer hangs, and another is asked.
-constexpr int64_t kAskTimeoutMs = 500;
+/// Metadata are answered from memory: a node that takes longer than a quarter of a try hangs, and
+/// another is asked.
+constexpr int64_t kShortestAskTimeoutMs = 500;
 /// A topic that was not asked for so long is asked for at once.
 constexpr int64_t kQuietUs = 1'000'000;
 /// A node may not have heard yet of a topic that was made a moment ago.
@@ -111,7 +112,8 @@ void Metadata::Ask(const std::string& name) {
   topic.asking = true;
   topic.asked_at_us = loop_.NowUs();
   const std::string node = nodes_.Next();
-  wire_.DescribeTopic(node, name, kAskTimeoutMs, [this, name, node](Reply<TopicsView> reply) {
+  const int64_t timeout_ms = std::max(kShortestAskTimeoutMs, options_.try_timeout_ms / 4);
+  wire_.DescribeTopic(node, name, timeout_ms, [this, name, node](Reply<TopicsView> reply) {
     OnAnswer(name, node, std::move(reply));
   });
 }

@@ -27,8 +27,8 @@ constexpr int kMaxMessageBytes = 64 << 20;
 constexpr int kMaxAnswerBytes = INT32_MAX;
 constexpr int kFirstReconnectMs = 50;
 constexpr int kMaxReconnectMs = 500;
-/// gRPC's name for this is the minimal backoff, but it is how long one connection attempt may take.
-constexpr int kConnectTimeoutMs = 1000;
+constexpr int64_t kShortestConnectTimeoutMs = 1'000;
+constexpr int64_t kLongestConnectTimeoutMs = 60'000;
 /// A connection over which nothing comes back any more is given up, whatever TCP still hopes for.
 constexpr int kKeepaliveMs = 10'000;
 constexpr int kKeepaliveTimeoutMs = 5'000;
@@ -37,13 +37,21 @@ constexpr int64_t kLoginTimeoutMs = 15'000;
 constexpr int64_t kProbeEveryUs = 3'000'000;
 constexpr int64_t kReadTokenFileEveryUs = 1'000'000;
 
-std::shared_ptr<grpc::Channel> Dial(const std::string& address, const TlsSettings& tls) {
+/// Half of a try: a call whose connection fails in time is known not to have been sent.
+int ConnectTimeoutMs(const ClientOptions& options) {
+  return static_cast<int>(
+      std::clamp(options.try_timeout_ms / 2, kShortestConnectTimeoutMs, kLongestConnectTimeoutMs));
+}
+
+std::shared_ptr<grpc::Channel> Dial(const std::string& address, const TlsSettings& tls,
+                                    int connect_timeout_ms) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxAnswerBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kFirstReconnectMs);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMs);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
+  // gRPC's name for this is the minimal backoff, but it is how long one connection may take.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, connect_timeout_ms);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // nodes are reached directly
@@ -131,7 +139,7 @@ Channels::~Channels() {
 std::shared_ptr<grpc::Channel> Channels::To(const std::string& address) {
   const std::lock_guard lock(mutex_);
   std::shared_ptr<grpc::Channel>& channel = channels_[address];
-  if (channel == nullptr) channel = Dial(address, tls_);
+  if (channel == nullptr) channel = Dial(address, tls_, ConnectTimeoutMs(options_));
   return channel;
 }
 
@@ -305,7 +313,7 @@ void Channels::StartProbe(const std::string& node, const std::string& why) {
 void Channels::Probe(const std::string& node) {
   const Result<TlsSettings> tls = LoadTlsSettings(options_.security);
   std::string sentence =
-      tls.ok() ? DiagnoseHandshake(node, *tls, kConnectTimeoutMs) : tls.error().message;
+      tls.ok() ? DiagnoseHandshake(node, *tls, ConnectTimeoutMs(options_)) : tls.error().message;
   decltype(channels_) outdated;  // destroyed after the lock; calls under way keep theirs
   const std::lock_guard lock(mutex_);
   if (tls.ok() && *tls != tls_) {

@@ -101,6 +101,10 @@ endforeach()
 jangada_python_test(reused_sequences_test FILE ../fixture/python_clients.py
   ARGS ${CMAKE_CURRENT_SOURCE_DIR}/reused_sequences_test.py TIMEOUT 400 LABELS integration)
 
+# What a newcomer meets first with the command line.
+jangada_python_test(first_steps_test FILE ../fixture/python_clients.py
+  ARGS ${CMAKE_CURRENT_SOURCE_DIR}/first_steps_test.py TIMEOUT 400 LABELS integration)
+
 # What status sees of a client's troubles, and floods at all ports (Debian's own Python, which sees Debian's gRPC).
 jangada_python_test(client_side_status_test TIMEOUT 300 LABELS integration)
 if(NOT JANGADA_ASAN)  # whose shadow memory counts in the limit

@@ -156,7 +156,8 @@ class ClusterScriptTest(unittest.TestCase):
         self.done("start")
         pids = [self.pid(n) for n in (1, 2, 3)]
         self.done("kill", "2")
-        self.assertIn("1 of 3 nodes started", self.done("start"))
+        addresses = ",".join(f"127.0.0.1:{port + self.offset}" for port in (7092, 7093, 7094))
+        self.assertIn(f"1 of 3 nodes started; clients: -b {addresses}\n", self.done("start"))
         self.assertEqual([self.pid(1), self.pid(3)], [pids[0], pids[2]])
         self.refused("holds a cluster of 3 nodes", "start", "--nodes", "5")
 

@@ -12,6 +12,7 @@
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
 #include "client/cli/parser/values.h"
+#include "client/cli/settings/try_timeout.h"
 #include "client/cli/stop_signal.h"
 #include "jangada/consumer.h"
 
@@ -196,6 +197,7 @@ Status BenchConsume(const Context& context, const ConsumeBenchOptions& options) 
   TRY_ASSIGN(const auto ranges, FindRanges(context, options));
   ConsumePlan plan{.options = options,
                    .client = {.bootstrap = context.connection.bootstrap,
+                              .try_timeout_ms = TryTimeoutMs(context.timeout_ms),
                               .security = context.security,
                               .client_id = context.client_id}};
   std::optional<Error> error;

@@ -18,6 +18,7 @@
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
 #include "client/cli/parser/values.h"
+#include "client/cli/settings/try_timeout.h"
 #include "client/cli/stop_signal.h"
 #include "jangada/producer.h"
 
@@ -241,6 +242,7 @@ Status BenchProduce(const Context& context, ProduceBenchOptions options) {
                            .batch_bytes = static_cast<size_t>(options.batch_bytes.value),
                            .delivery_timeout_ms = context.timeout_ms},
       .client = {.bootstrap = context.connection.bootstrap,
+                 .try_timeout_ms = TryTimeoutMs(context.timeout_ms),
                  .security = context.security,
                  .client_id = context.client_id}};
   TRY_ASSIGN(plan.producer_options.compression, CompressionByName(options.compression));
@@ -287,7 +289,7 @@ Command BenchProduceRow() {
                    .target = &options->partitions,
                    .help = "For the topic that bench creates",
                    .at_least = 1},
-                  {.names = "--replicas",
+                  {.names = "-r,--replicas",
                    .value = "N",
                    .target = &options->replicas,
                    .help = "For the topic that bench creates",

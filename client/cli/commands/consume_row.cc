@@ -1,6 +1,7 @@
 // jangada consume in the table of commands: its arguments, options and help.
 #include <memory>
 
+#include "base/invalid.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/consume_command.h"
 #include "client/cli/output/partition_table.h"
@@ -8,7 +9,7 @@
 namespace jangada::client {
 namespace {
 
-std::vector<Option> ConsumeOptionRows(ConsumeOptions* options) {
+std::vector<Option> ConsumeOptionRows(ConsumeOptions* options, bool* from_beginning) {
   return {
       {.names = "--from",
        .value = "PLACE",
@@ -18,13 +19,16 @@ std::vector<Option> ConsumeOptionRows(ConsumeOptions* options) {
                "local) or 2026-11-22T04:00:00Z, or @milliseconds since 1970",
        .default_text = "beginning",
        .refuses_empty = true},
+      {.names = "--from-beginning",
+       .target = from_beginning,
+       .help = "The same as --from beginning"},
       {.names = "--until",
        .value = "PLACE",
        .target = &options->until,
        .help = "Where to stop, before that record; the same places",
        .default_text = "the end, as it is at the start"},
       PartitionOption(&options->partitions),
-      {.names = "--group",
+      {.names = "-g,--group",
        .value = "GROUP",
        .target = &options->group,
        .help = "Join this consumer group: share the partitions with its members, begin at its "
@@ -76,6 +80,7 @@ std::vector<Option> ConsumeOptionRows(ConsumeOptions* options) {
 
 Command ConsumeRow() {
   const auto options = std::make_shared<ConsumeOptions>();
+  const auto from_beginning = std::make_shared<bool>();
   return {
       .name = "consume",
       .about = "Print records; stops at the end that the topic had at the start, by default",
@@ -91,7 +96,7 @@ Command ConsumeRow() {
                      .required = true,
                      .comma_separated = true,
                      .completion = Completion::kTopics}},
-      .options = ConsumeOptionRows(options.get()),
+      .options = ConsumeOptionRows(options.get(), from_beginning.get()),
       .examples = {{"All records", "jangada consume events"},
                    {"The last five of each partition, then every new one",
                     "jangada consume events --from -5 --follow"},
@@ -112,7 +117,12 @@ Command ConsumeRow() {
  "headers": [{"name": "string", "name_base64?": "string",
               "value?": "string|null", "value_base64?": "string"}]})",
       .also = {"read", "subscribe", "sub", "tail", "fetch", "cat"},
-      .run = [options](const Context& context) { return ConsumeCommand(context, *options); }};
+      .run = [options, from_beginning](const Context& context) -> Status {
+        if (*from_beginning && !options->from.empty())
+          return Invalid("give --from or --from-beginning, not both");
+        if (*from_beginning) options->from = "beginning";
+        return ConsumeCommand(context, *options);
+      }};
 }
 
 }  // namespace jangada::client

@@ -108,7 +108,8 @@ Command GroupListRow() {
               "and completing-rebalance (partitions are being assigned). DOOR: kafka or grpc, the "
               "API that its members use. LAG: records that it has not read. LAG-SECONDS: the age "
               "of the oldest of them. Both are left out where it has committed nothing, or a "
-              "partition does not answer. TYPE, shown unless all are classic: consumer where the "
+              "partition does not answer, and in place of 0 while it reads a partition that has "
+              "records but no commit. TYPE, shown unless all are classic: consumer where the "
               "coordinator assigns the partitions. MISSED, shown only if there are any: records "
               "that were "
               "deleted before it read them.",

@@ -16,6 +16,7 @@
 #include "client/cli/output/json.h"
 #include "client/cli/output/node_name.h"
 #include "client/cli/parser/values.h"
+#include "client/cli/settings/try_timeout.h"
 #include "client/cli/stop_signal.h"
 #include "client/rpc/port_probe.h"
 
@@ -312,6 +313,7 @@ Status JoinCommand(const Context& context, const JoinOptions& options) {
   TRY_ASSIGN(const HostPort member, ParseHostPort(options.member + port));
   TRY_ASSIGN(ConfigFile config, ConfigFile::Read(options.node.config));
   TRY_ASSIGN(const auto remote, Client::Make({.bootstrap = {AddressText(member)},
+                                              .try_timeout_ms = TryTimeoutMs(context.timeout_ms),
                                               .security = SecurityOf(context, config)}));
   return Join(context, options, std::move(config), *remote).Run(member);
 }

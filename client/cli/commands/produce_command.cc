@@ -287,18 +287,19 @@ std::vector<Option> OptionRows(ProduceOptions* options, std::vector<std::string>
           {.names = "--repartition",
            .target = &options->repartition,
            .help = "With --json: place records by key, not in the partition that they name"},
-          {.names = "--key", .value = "K", .target = key, .help = "The key of every record"},
+          {.names = "-k,--key", .value = "K", .target = key, .help = "The key of every record"},
           {.names = "--key-separator",
            .value = "S",
            .target = &options->key_separator,
-           .help = "The text before the first S of a line is its key, what follows is the value"},
+           .help = "The text before the first S of a line is its key, what follows is the value. A "
+                   "line without S has no key, and gets a warning; an empty last line is skipped"},
           {.names = "--key-field",
            .value = "N",
            .target = &options->key_field,
            .help = "The Nth word of a line (from 1, separated by blanks) is its key; the value is "
                    "the whole line",
            .at_least = 1},
-          {.names = "--header",
+          {.names = "-H,--header",
            .value = "NAME=VALUE",
            .target = &options->headers,
            .help = "A header of every record; may be repeated"},
@@ -401,7 +402,7 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   progress.Wipe();
   TRY(outcome.Verdict(sent, all_sent));
   if (!input_read.ok()) return AfterProducing(sent, input_read.error());
-  if (const std::string warning = records.TimestampWarning(); !warning.empty()) {
+  for (const std::string& warning : records.Warnings()) {
     std::cerr << "jangada: warning: " << warning << "\n";
   }
   if (options.print_offsets) return {};

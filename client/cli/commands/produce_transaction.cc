@@ -225,7 +225,7 @@ Status ProduceInTransaction(const Context& context, const ProduceOptions& option
   TRY(transaction.Begin(producer_options));
   if (const Status sent = transaction.SendAll(); !sent.ok()) return transaction.Abort(sent.error());
   TRY(transaction.Commit());
-  if (const std::string warning = input.records.TimestampWarning(); !warning.empty()) {
+  for (const std::string& warning : input.records.Warnings()) {
     std::cerr << "jangada: warning: " << warning << "\n";
   }
   const int64_t count = transaction.sent();

@@ -138,7 +138,7 @@ Command AlterTopicRow() {
                    .target = &options->partitions,
                    .help = "How many partitions there are afterwards",
                    .at_least = 1},
-                  {.names = "--replicas",
+                  {.names = "-r,--replicas",
                    .value = "N",
                    .target = &options->replicas,
                    .help = "How many copies of each partition there are afterwards",

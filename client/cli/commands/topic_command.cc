@@ -30,6 +30,7 @@ struct CreateOptions {
   std::vector<std::string> configs;
   std::vector<std::string> assignment;  // "1,2,3" a partition
   bool dry_run = false;
+  bool if_not_exists = false;
 };
 
 Result<std::vector<std::vector<int32_t>>> ParseAssignment(const std::vector<std::string>& lists) {
@@ -65,7 +66,12 @@ Status CreateTopic(const Context& context, const CreateOptions& options) {
     }
     topic.partitions = 0;
   }
-  TRY_ASSIGN(const std::string id, context.client.CreateTopic(topic, context.timeout_ms));
+  const Result<std::string> created = context.client.CreateTopic(topic, context.timeout_ms);
+  if (options.if_not_exists && !created.ok() && created.error().code == ErrorCode::kAlreadyExists) {
+    return Answer(context, json::CreatedTopic(options.name, "", /*dry_run=*/true),
+                  "topic " + options.name + " exists; it stays as it is");
+  }
+  TRY_ASSIGN(const std::string id, created);
   return Answer(context, json::CreatedTopic(options.name, id, options.dry_run),
                 options.dry_run ? "topic " + options.name + " could be created; nothing was done"
                                 : "created topic " + options.name + " (" + id + ")");
@@ -90,7 +96,7 @@ Command TopicCreateRow() {
                    .target = &options->partitions,
                    .help = "How many partitions",
                    .at_least = 1},
-                  {.names = "--replicas",
+                  {.names = "-r,--replicas",
                    .value = "N",
                    .target = &options->replicas,
                    .help = "Copies of each partition, each on a node of its own",
@@ -105,7 +111,10 @@ Command TopicCreateRow() {
                   {.names = "--dry-run",
                    .value = "",
                    .target = &options->dry_run,
-                   .help = "Check everything, create nothing"}},
+                   .help = "Check everything, create nothing"},
+                  {.names = "--if-not-exists",
+                   .target = &options->if_not_exists,
+                   .help = "Succeed, and change nothing, if the topic exists"}},
       .examples = {{"Six partitions, three copies of each",
                     "jangada topic create events --partitions 6 --replicas 3"},
                    {"Keep a day, or 1 GiB a partition, whichever is less",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/printable.h"
 #include "client/cli/input/retention.h"
 #include "client/cli/parser/values.h"
 #include "client/producer/batch_fit.h"
@@ -20,6 +21,10 @@ constexpr size_t kLargestBatchBytes = (16 << 20) - (4 << 10);
 std::string SettingOf(const TopicView& topic, const std::string& key) {
   const auto found = topic.configs.find(key);
   return found == topic.configs.end() ? "" : found->second;
+}
+
+bool TakesKeysFromLines(const ProduceOptions& options) {
+  return !options.key_separator.empty() || options.key_field > 0;
 }
 
 /// A record that the topic would refuse is found before any later one is sent.
@@ -53,13 +58,22 @@ RecordSource::RecordSource(const ProduceOptions& options, const TopicView& topic
 Result<std::optional<std::string>> RecordSource::NextLine() {
   const auto index = static_cast<size_t>(line_number_++);
   if (options_.values.empty()) {
-    Result<std::optional<std::string>> line = lines_.Next();
+    Result<std::optional<std::string>> line = NextLineOfFile();
     const bool too_long = !line.ok() && line.error().code == ErrorCode::kRecordTooLarge;
     if (too_long) return AtThisLine(line.error());
     return line;
   }
   if (index >= options_.values.size()) return std::optional<std::string>();
   return std::optional(options_.values[index]);
+}
+
+/// Where lines have keys, an empty last line is what an editor has left, and no record.
+Result<std::optional<std::string>> RecordSource::NextLineOfFile() {
+  Result<std::optional<std::string>> line = line_ahead_ ? *std::move(line_ahead_) : lines_.Next();
+  line_ahead_.reset();
+  if (!TakesKeysFromLines(options_) || !line.ok() || *line != "") return line;
+  const auto& next = line_ahead_.emplace(lines_.Next());
+  return next.ok() && !*next ? next : line;
 }
 
 Result<std::optional<PlacedRecord>> RecordSource::Next() {
@@ -81,6 +95,9 @@ Result<PlacedRecord> RecordSource::FromLine(std::string line) {
   Result<PlacedRecord> placed =
       options_.json ? FromJson(line) : PlacedRecord{RecordOfLine(std::move(line), options_)};
   if (!placed.ok()) return placed;
+  if (TakesKeysFromLines(options_) && !placed->record.key && ++keyless_lines_ == 1) {
+    first_keyless_line_ = line_number_;
+  }
   if (options_.partition >= 0) placed->partition = options_.partition;
   placed->record.headers.insert(placed->record.headers.end(), headers_.begin(), headers_.end());
   TRY(CheckFits(placed->record, max_batch_bytes_));
@@ -99,6 +116,21 @@ Result<PlacedRecord> RecordSource::FromJson(const std::string& line) {
   const int64_t time_ms = placed.record.timestamp_ms;
   if (time_ms > 0) oldest_ms_ = std::min(oldest_ms_.value_or(time_ms), time_ms);
   return placed;
+}
+
+std::vector<std::string> RecordSource::Warnings() const {
+  std::vector<std::string> warnings;
+  if (keyless_lines_ > 0) {
+    const std::string missing = options_.key_field > 0
+                                    ? "word " + std::to_string(options_.key_field)
+                                    : "the separator '" + Printable(options_.key_separator) + "'";
+    warnings.push_back("produced " + Counted(keyless_lines_, "record") +
+                       " without a key, from lines that lack " + missing + "; the first is line " +
+                       std::to_string(first_keyless_line_));
+  }
+  if (std::string warning = TimestampWarning(); !warning.empty())
+    warnings.push_back(std::move(warning));
+  return warnings;
 }
 
 std::string RecordSource::TimestampWarning() const {

@@ -28,11 +28,14 @@ class RecordSource {
 
   /// Of the last record, counted from 1.
   int64_t line_number() const { return line_number_; }
-  /// What the topic's settings do to the timestamps that were read; empty: nothing.
-  std::string TimestampWarning() const;
+  /// What the user may not expect of the records that were read.
+  std::vector<std::string> Warnings() const;
 
  private:
+  /// What the topic's settings do to the timestamps that were read; empty: nothing.
+  std::string TimestampWarning() const;
   Result<std::optional<std::string>> NextLine();
+  Result<std::optional<std::string>> NextLineOfFile();
   Result<PlacedRecord> FromLine(std::string line);
   Result<PlacedRecord> FromJson(const std::string& line);
   Error AtThisLine(const Error& error) const;
@@ -42,7 +45,11 @@ class RecordSource {
   const std::vector<RecordHeader> headers_;
   const size_t max_batch_bytes_;
   LineSource lines_;
+  std::optional<Result<std::optional<std::string>>>
+      line_ahead_;  // read to see if another is the last
   int64_t line_number_ = 0;
+  int64_t keyless_lines_ = 0;  // that should have held a key
+  int64_t first_keyless_line_ = 0;
   std::optional<int64_t> oldest_ms_;  // of the timestamps that were read
 };
 

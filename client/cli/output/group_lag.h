@@ -31,17 +31,25 @@ inline int64_t MissedRecords(const GroupView& group) {
   return sum;
 }
 
-/// Over the partitions in which the group has committed; not known if one of them is not.
+/// Over the partitions in which the group has committed; not known if one of them is not. Nor is
+/// a lag of 0 known while records lie in a partition that it reads without having committed.
 inline GroupLag LagWhereCommitted(const GroupView& group) {
   GroupLag lag{.missed_records = MissedRecords(group)};
+  bool has_uncounted_records = false;
   for (const GroupPartitionView& partition : group.partitions) {
-    if (partition.committed_offset < 0) continue;
+    if (partition.committed_offset < 0) {
+      has_uncounted_records =
+          has_uncounted_records || !partition.error.empty() ||
+          partition.log_end_offset > std::max<int64_t>(partition.log_start_offset, 0);
+      continue;
+    }
     if (partition.lag_records < 0 || partition.lag_ms < 0) {
       return {.missed_records = lag.missed_records};
     }
     lag.records = std::max<int64_t>(lag.records, 0) + partition.lag_records;
     lag.ms = std::max(lag.ms, partition.lag_ms);
   }
+  if (has_uncounted_records && lag.records == 0) return {.missed_records = lag.missed_records};
   return lag;
 }
 

@@ -1,7 +1,10 @@
 #include "client/cli/parser/arguments.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
 #include <limits>
+#include <string_view>
 #include <utility>
 
 #include "base/invalid.h"
@@ -11,6 +14,26 @@
 
 namespace jangada::client {
 namespace {
+
+/// Options of kcat, rpk and Kafka's tools, each with ours for the same purpose.
+constexpr auto kOptionsOfOtherTools = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"--bootstrap-server", "--bootstrap"},
+     {"--broker-list", "--bootstrap"},
+     {"--brokers", "--bootstrap"},
+     {"--replication-factor", "--replicas"},
+     {"--config", "--set"},
+     {"--topic-config", "--set"},
+     {"--add-config", "--set"},
+     {"-c", "--set"},
+     {"-c", "--count"},
+     {"--max-messages", "--count"},
+     {"--num", "--count"},
+     {"--offset", "--from"},
+     {"-G", "--group"},
+     {"-K", "--key-separator"},
+     {"-z", "--compression"},
+     {"--compression-codec", "--compression"},
+     {"--isolation-level", "--isolation"}});
 
 std::string LongName(const Option& option) { return NamesOf(option).back(); }
 
@@ -137,19 +160,42 @@ Error Unreadable(const std::vector<Option>& options, const std::vector<std::stri
   return Invalid(LongName(*last) + " needs a value: " + Shown(*last));
 }
 
-Error Unexpected(const std::string& path, const std::vector<Option>& options,
-                 const std::string& word) {
+/// The long name that is least unlike `name`; for a single letter, one that begins with it.
+std::string NearestOption(const std::string& name, const std::vector<Option>& options) {
+  const bool is_letter = !name.starts_with("--");
+  const auto distance = [&](const Option& option) {
+    return is_letter ? EditDistance(name.substr(1, 1), LongName(option).substr(2, 1))
+                     : EditDistance(name, LongName(option));
+  };
+  const auto nearest = std::ranges::min_element(options, {}, distance);
+  return nearest == options.end() || (is_letter && distance(*nearest) > 0) ? ""
+                                                                           : LongName(*nearest);
+}
+
+std::string HintFor(const std::string& name, const std::vector<Option>& arguments,
+                    const std::vector<Option>& options) {
+  // Other tools name the topic or the group by an option.
+  const std::string subject = name == "--topic" || name == "-t" ? "TOPIC"
+                              : name == "--group"               ? "GROUP"
+                                                                : "";
+  if (std::ranges::count(arguments, subject, &Option::names) > 0) {
+    return "; give " + subject + " without an option";
+  }
+  if (const std::string meant = OptionMeantBy(name, options); !meant.empty()) {
+    return "; did you mean '" + meant + "'?";
+  }
+  const std::string nearest = NearestOption(name, options);
+  return nearest.empty() ? "" : "; the nearest is '" + nearest + "'";
+}
+
+Error Unexpected(const std::string& path, const std::vector<Option>& arguments,
+                 const std::vector<Option>& options, const std::string& word) {
   if (!word.starts_with('-') || word == "-") {
     return Invalid("'" + word + "' is one word too many for 'jangada " + path + "'");
   }
-  std::vector<std::string> names;
-  for (const Option& option : options) {
-    for (const std::string& name : NamesOf(option)) names.push_back(name);
-  }
   const std::string name = word.substr(0, word.find('='));
-  const bool is_letter = name.size() == 2;  // as near to each other
   return Invalid("'jangada " + path + "' has no option '" + name + "'" +
-                 (is_letter ? "" : DidYouMean(name, names, "")));
+                 HintFor(name, arguments, options));
 }
 
 Status Assign(const Option& option, const std::vector<std::string>& values) {
@@ -166,6 +212,17 @@ Status Assign(const Option& option, const std::vector<std::string>& values) {
 }
 
 }  // namespace
+
+std::string OptionMeantBy(const std::string& name, const std::vector<Option>& options) {
+  std::vector<std::string> names;
+  names.reserve(options.size());
+  for (const Option& option : options) names.push_back(LongName(option));
+  for (const auto& [theirs, ours] : kOptionsOfOtherTools) {
+    if (theirs == name && std::ranges::count(names, ours) > 0) return std::string(ours);
+  }
+  const bool is_letter = name.size() == 2;  // all are as near to each other
+  return is_letter ? "" : ClosestTo(name, names);
+}
 
 Status Assign(const Option& option, const std::string& text) {
   if (option.comma_separated) {
@@ -199,7 +256,7 @@ Status ParseArguments(const std::string& path, const std::vector<Option>& argume
     return Unreadable(options, words, error.what());
   }
   for (const std::string& word : app.remaining()) {
-    if (word != "--") return Unexpected(path, options, word);
+    if (word != "--") return Unexpected(path, arguments, options, word);
   }
   for (const auto& [option, parsed] : all) {
     if (parsed->results().empty() && option->required) {

@@ -18,4 +18,7 @@ Status ParseArguments(const std::string& path, const std::vector<Option>& argume
 /// One value into the option's target; a list grows by it.
 Status Assign(const Option& option, const std::string& text);
 
+/// The option of which `name` is a misspelling, or another tool's name. Empty: there is none.
+std::string OptionMeantBy(const std::string& name, const std::vector<Option>& options);
+
 }  // namespace jangada::client

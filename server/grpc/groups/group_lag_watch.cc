@@ -75,6 +75,7 @@ diagnosis::GroupLook LookOf(const GroupUnderWatch& group) {
       .epoch = description.epoch};
   const std::set<TopicPartition> assigned = AssignedIn(description);
   for (const auto& one : group.lags.partitions()) {
+    if (one.committed_offset() < 0) break;  // these come last
     const int64_t last_stable_offset = group.last_stable_offsets.at(look.partitions.size());
     look.partitions.push_back(
         {.topic = one.topic(),
@@ -91,14 +92,37 @@ diagnosis::GroupLook LookOf(const GroupUnderWatch& group) {
   return look;
 }
 
-/// The sum of the records, the greatest of the ages.
+/// The existing partitions that the members read, and in which the group has committed nothing.
+std::set<TopicPartition> UncommittedIn(const GroupDescription& description,
+                                       const FetchedOffsets& fetched,
+                                       const ClusterMetadata& metadata) {
+  std::set<TopicPartition> partitions = AssignedIn(description);
+  for (const CommittedOffset& offset : fetched.offsets) {
+    if (offset.offset >= 0) partitions.erase(offset.where);
+  }
+  std::erase_if(partitions, [&metadata](const TopicPartition& where) {
+    const auto topic = metadata.FindTopic(where.topic);
+    return topic == nullptr || where.partition < 0 ||
+           where.partition >= std::ssize(topic->partitions);
+  });
+  return partitions;
+}
+
+/// The sum of the records, the greatest of the ages. Where the group has committed nothing, only
+/// its members know where they began; if records lie there, a sum of 0 is not known to be the lag.
 GroupLagStats SumOf(const std::string& group, const v1::DescribeGroupResponse& described) {
   GroupLagStats sum{.group = group, .complete = true};
+  bool has_uncounted_records = false;
   for (const auto& partition : described.partitions()) {
+    if (partition.committed_offset() < 0) {
+      has_uncounted_records =
+          has_uncounted_records || partition.has_error() ||
+          partition.log_end_offset() > std::max<int64_t>(partition.log_start_offset(), 0);
+      continue;
+    }
     sum.complete = sum.complete && partition.lag_records() >= 0 && partition.lag_ms() >= 0;
     sum.records += std::max<int64_t>(partition.lag_records(), 0);
     sum.ms = std::max(sum.ms, partition.lag_ms());
-    if (partition.committed_offset() < 0) continue;
     if (!partition.has_error()) {
       // A client may commit any number.
       sum.beyond_end_records += std::clamp<int64_t>(
@@ -107,6 +131,7 @@ GroupLagStats SumOf(const std::string& group, const v1::DescribeGroupResponse& d
     sum.missed_records +=
         std::max<int64_t>(partition.log_start_offset() - partition.committed_offset(), 0);
   }
+  if (has_uncounted_records && sum.records == 0) sum.complete = false;
   return sum;
 }
 
@@ -187,13 +212,21 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
   }
 
   void Ask(const std::shared_ptr<GroupUnderWatch>& group, const FetchedOffsets& fetched) {
-    for (const CommittedOffset& offset : fetched.offsets) {
+    const auto add = [&group](const TopicPartition& where, int64_t committed_offset) {
       auto* partition = group->lags.add_partitions();
-      partition->set_topic(offset.where.topic);
-      partition->set_partition(offset.where.partition);
-      partition->set_committed_offset(offset.offset);
+      partition->set_topic(where.topic);
+      partition->set_partition(where.partition);
+      partition->set_committed_offset(committed_offset);
+      group->last_stable_offsets.push_back(-1);
+    };
+    for (const CommittedOffset& offset : fetched.offsets) {
+      if (offset.offset >= 0) add(offset.where, offset.offset);
     }
-    group->last_stable_offsets.resize(fetched.offsets.size(), -1);
+    if (!group->lags.partitions().empty()) {
+      for (const TopicPartition& where :
+           UncommittedIn(group->description, fetched, *shared_.broker.metadata()))
+        add(where, -1);
+    }
     CallScope scope;
     scope.deadline = AfterNow(kGroupUs);
     scope.cancellation = cancellation_;

@@ -152,7 +152,8 @@ TEST_F(ArgumentsTest, UnknownOptionsSuggestTheRightOne) {
             "'jangada do it' has no option '--cuont'; did you mean '--count'?");
   EXPECT_EQ(Refusal({"t", "--partitions=5"}),
             "'jangada do it' has no option '--partitions'; did you mean '--partition'?");
-  EXPECT_EQ(Refusal({"t", "--frobnicate"}), "'jangada do it' has no option '--frobnicate'");
+  EXPECT_TRUE(Refusal({"t", "--frobnicate"})
+                  .starts_with("'jangada do it' has no option '--frobnicate'; the nearest is '--"));
 }
 
 TEST_F(ArgumentsTest, MissingThingsAreNamed) {
