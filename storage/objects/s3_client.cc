@@ -20,14 +20,14 @@ constexpr int64_t kLongestBackoff = 50;       // times the first
 constexpr int64_t kSlowDownFactor = 5;
 constexpr int64_t kNotableSkewSeconds = 240;  // Amazon allows 15 minutes, others 5
 
-/// A call ends at this many setbacks of one remedy.
-int MostTries(Setback::Remedy remedy) {
+/// A call ends at this many decisions of one remedy.
+int MostTries(RetryDecision::Remedy remedy) {
   switch (remedy) {
-    case Setback::Remedy::kRetry:
-    case Setback::Remedy::kSlowDown: return 8;
-    case Setback::Remedy::kRetryBriefly: return 5;
-    case Setback::Remedy::kRenewCredentials:
-    case Setback::Remedy::kCorrectClock: return 3;
+    case RetryDecision::Remedy::kRetry:
+    case RetryDecision::Remedy::kSlowDown: return 8;
+    case RetryDecision::Remedy::kRetryBriefly: return 5;
+    case RetryDecision::Remedy::kRenewCredentials:
+    case RetryDecision::Remedy::kCorrectClock: return 3;
     default: return 1;
   }
 }
@@ -52,7 +52,7 @@ struct S3Client::Call {
   uint64_t answers_before = 0;  // of its lane, at its first try
   int64_t signed_with_offset_s = 0;
   int tries = 0;
-  std::map<Setback::Remedy, int> setbacks;
+  std::map<RetryDecision::Remedy, int> decisions;
 };
 
 S3Client::S3Client(const S3Options& options, const S3Address& address, HttpLoop& loop,
@@ -110,7 +110,8 @@ void S3Client::Try(CallPtr call) {
       ++counters_.failures;
       const bool may_pass = credentials.error().code == ErrorCode::kUnavailable;
       const Error& error = credentials.error();
-      if (may_pass) return RetryOrFail(std::move(call), {Setback::Remedy::kRetryBriefly, error});
+      if (may_pass)
+        return RetryOrFail(std::move(call), {RetryDecision::Remedy::kRetryBriefly, error});
       slots_.FailWaiting(call->lane, error);
       return Finish(std::move(call), error);
     }
@@ -150,52 +151,56 @@ HttpRequest S3Client::Signed(const S3Request& request, const Credentials& creden
 }
 
 void S3Client::OnReply(CallPtr call, const Credentials& credentials, HttpReply reply) {
-  std::optional<Setback> setback =
+  std::optional<RetryDecision> decision =
       JudgeReply(reply, {call->request, address_, credentials, credentials_.source_name()});
-  if (!setback) {
+  if (!decision) {
     ++answers_[call->lane];
     for (const Bytes& part : call->request.body) counters_.uploaded_bytes += part.size();
     if (call->request.kind == S3Request::Kind::kGet)
       counters_.downloaded_bytes += reply.body.size();
     return Finish(std::move(call), std::move(reply));
   }
-  if (setback->remedy == Setback::Remedy::kAnswer) {
+  if (decision->remedy == RetryDecision::Remedy::kAnswer) {
     ++answers_[call->lane];
-    return Finish(std::move(call), setback->error);
+    return Finish(std::move(call), decision->error);
   }
   ++counters_.failures;
-  if (setback->remedy == Setback::Remedy::kRenewCredentials) credentials_.Forget(credentials);
-  if (CorrectClock(*call, reply, setback->remedy)) setback->remedy = Setback::Remedy::kCorrectClock;
-  RetryOrFail(std::move(call), *setback);
+  if (decision->remedy == RetryDecision::Remedy::kRenewCredentials)
+    credentials_.Forget(credentials);
+  if (CorrectClock(*call, reply, decision->remedy))
+    decision->remedy = RetryDecision::Remedy::kCorrectClock;
+  RetryOrFail(std::move(call), *decision);
 }
 
 /// True: the try was refused for its date, and the next has the bucket's. Not every server says
 /// RequestTimeTooSkewed, so any denial from a clock that is far off counts.
-bool S3Client::CorrectClock(const Call& call, const HttpReply& reply, Setback::Remedy remedy) {
+bool S3Client::CorrectClock(const Call& call, const HttpReply& reply,
+                            RetryDecision::Remedy remedy) {
   if (!reply.date_s || (reply.status != 400 && reply.status != 403)) return false;
   const int64_t offset_s = *reply.date_s - HttpLoop::WallNowS();
   const bool is_far_off = std::abs(offset_s - call.signed_with_offset_s) >= kNotableSkewSeconds;
-  if (!is_far_off && remedy != Setback::Remedy::kCorrectClock) return false;
+  if (!is_far_off && remedy != RetryDecision::Remedy::kCorrectClock) return false;
   clock_offset_s_ = offset_s;
   return true;
 }
 
-void S3Client::RetryOrFail(CallPtr call, const Setback& setback) {
-  const int64_t factor = setback.remedy == Setback::Remedy::kSlowDown ? kSlowDownFactor : 1;
+void S3Client::RetryOrFail(CallPtr call, const RetryDecision& decision) {
+  const int64_t factor = decision.remedy == RetryDecision::Remedy::kSlowDown ? kSlowDownFactor : 1;
   const auto ceiling_ms = static_cast<uint64_t>(
       timing_.first_backoff_ms * std::min(factor << (call->tries - 1), kLongestBackoff));
   const auto wait_ms = static_cast<int64_t>(jitter_.Between(ceiling_ms / 2, ceiling_ms));
-  if (++call->setbacks[setback.remedy] < MostTries(setback.remedy) &&
+  if (++call->decisions[decision.remedy] < MostTries(decision.remedy) &&
       HttpLoop::NowMs() + wait_ms <= call->first_try_ms + timing_.retry_window_ms) {
     return loop_.After(wait_ms, [this, call = std::move(call)]() mutable { Try(std::move(call)); });
   }
   // The bucket has served nothing in this lane during all these tries. The calls that wait for a
   // slot would fail in the same way, one batch after the other, and the last only after hours.
-  const bool may_be_about_key = call->tries == 1 && setback.remedy == Setback::Remedy::kGiveUp;
+  const bool may_be_about_key =
+      call->tries == 1 && decision.remedy == RetryDecision::Remedy::kGiveUp;
   if (!may_be_about_key && answers_[call->lane] == call->answers_before) {
-    slots_.FailWaiting(call->lane, setback.error);
+    slots_.FailWaiting(call->lane, decision.error);
   }
-  Finish(std::move(call), setback.error);
+  Finish(std::move(call), decision.error);
 }
 
 void S3Client::Finish(CallPtr call, Result<HttpReply> outcome) {

@@ -49,8 +49,8 @@ class S3Client {
   void Try(CallPtr call);
   HttpRequest Signed(const S3Request& request, const Credentials& credentials) const;
   void OnReply(CallPtr call, const Credentials& credentials, HttpReply reply);
-  bool CorrectClock(const Call& call, const HttpReply& reply, Setback::Remedy remedy);
-  void RetryOrFail(CallPtr call, const Setback& setback);
+  bool CorrectClock(const Call& call, const HttpReply& reply, RetryDecision::Remedy remedy);
+  void RetryOrFail(CallPtr call, const RetryDecision& decision);
   void Finish(CallPtr call, Result<HttpReply> outcome);
 
   const S3Options::Timing timing_;

@@ -11,7 +11,7 @@
 namespace jangada::storage {
 namespace {
 
-using Remedy = Setback::Remedy;
+using Remedy = RetryDecision::Remedy;
 using RequestKind = S3Request::Kind;
 
 constexpr size_t kMaxQuotedBytes = 300;
@@ -53,30 +53,32 @@ bool IsSuccess(const HttpReply& reply, RequestKind kind) {
   return has_etag && !ReadErrorDocument(reply.body);
 }
 
-std::optional<Setback> AsAnswer(const Refusal& refusal) {
+std::optional<RetryDecision> AsAnswer(const Refusal& refusal) {
   const S3Request& request = refusal.context.request;
   const std::string object = "the object '" + Quote(request.key) + "'";
   if (refusal.Is({"NoSuchKey"}) && request.kind != RequestKind::kPut &&
       request.kind != RequestKind::kList) {
-    return Setback{Remedy::kAnswer, {ErrorCode::kNotFound, object + " is not in the bucket"}};
+    return RetryDecision{Remedy::kAnswer, {ErrorCode::kNotFound, object + " is not in the bucket"}};
   }
   if (refusal.status == 412 && request.headers.contains("if-none-match")) {
-    return Setback{Remedy::kAnswer, {ErrorCode::kAlreadyExists, object + " exists already"}};
+    return RetryDecision{Remedy::kAnswer, {ErrorCode::kAlreadyExists, object + " exists already"}};
   }
   if (refusal.status == 416) {
-    return Setback{Remedy::kAnswer,
-                   {ErrorCode::kDataCorrupt, object + " ends before the bytes that are needed"}};
+    return RetryDecision{
+        Remedy::kAnswer,
+        {ErrorCode::kDataCorrupt, object + " ends before the bytes that are needed"}};
   }
   if (request.has_wrong_checksum &&
       refusal.Is({"BadDigest", "InvalidDigest", "XAmzContentChecksumMismatch"})) {
-    return Setback{Remedy::kAnswer, {ErrorCode::kDataCorrupt, object + " fails its checksum"}};
+    return RetryDecision{Remedy::kAnswer,
+                         {ErrorCode::kDataCorrupt, object + " fails its checksum"}};
   }
   return std::nullopt;
 }
 
-std::optional<Setback> AsWrongAddress(const Refusal& refusal) {
+std::optional<RetryDecision> AsWrongAddress(const Refusal& refusal) {
   const auto wrong = [](std::string sentence) {
-    return Setback{Remedy::kGiveUp, {ErrorCode::kInvalidArgument, std::move(sentence)}};
+    return RetryDecision{Remedy::kGiveUp, {ErrorCode::kInvalidArgument, std::move(sentence)}};
   };
   if (refusal.Is({"NoSuchBucket", "InvalidBucketName"})) {
     return wrong(refusal.bucket + " does not exist; create it, or correct object_storage.url");
@@ -97,10 +99,10 @@ std::optional<Setback> AsWrongAddress(const Refusal& refusal) {
   return std::nullopt;
 }
 
-std::optional<Setback> AsDenial(const Refusal& refusal) {
+std::optional<RetryDecision> AsDenial(const Refusal& refusal) {
   const std::string& source = refusal.context.credentials_source;
   const auto denied = [&refusal](Remedy remedy, const std::string& rest) {
-    return Setback{remedy, {ErrorCode::kPermissionDenied, refusal.bucket + rest}};
+    return RetryDecision{remedy, {ErrorCode::kPermissionDenied, refusal.bucket + rest}};
   };
   if (refusal.Is({"RequestTimeTooSkewed"})) {
     return denied(Remedy::kCorrectClock, " refuses this node's time; set the clocks of both right");
@@ -125,12 +127,13 @@ std::optional<Setback> AsDenial(const Refusal& refusal) {
                                      " on object_storage.url for the credentials of " + source);
 }
 
-std::optional<Setback> AsPassing(const Refusal& refusal) {
+std::optional<RetryDecision> AsPassing(const Refusal& refusal) {
   const int status = refusal.status;
   if (status == 429 || refusal.Is({"SlowDown", "SlowDownRead", "SlowDownWrite"})) {
-    return Setback{Remedy::kSlowDown,
-                   {ErrorCode::kUnavailable, refusal.bucket + " throttles requests" +
-                                                 refusal.answer + "; check its load and limits"}};
+    return RetryDecision{
+        Remedy::kSlowDown,
+        {ErrorCode::kUnavailable,
+         refusal.bucket + " throttles requests" + refusal.answer + "; check its load and limits"}};
   }
   // A 409 says that another write to the key was under way; a bad digest, that bytes changed on
   // their way. A 200 holds an error, or a listing that is cut off.
@@ -139,17 +142,19 @@ std::optional<Setback> AsPassing(const Refusal& refusal) {
                                     "XAmzContentChecksumMismatch"}) ||
                         (status <= 299 && !refusal.error.code.empty());
   if (may_pass) {
-    return Setback{Remedy::kRetry,
-                   {ErrorCode::kUnavailable,
-                    refusal.bucket + " fails" + refusal.answer + "; check the server's state"}};
+    return RetryDecision{Remedy::kRetry,
+                         {ErrorCode::kUnavailable, refusal.bucket + " fails" + refusal.answer +
+                                                       "; check the server's state"}};
   }
   if (status > 299) return std::nullopt;
-  return Setback{Remedy::kRetryBriefly,
-                 {ErrorCode::kUnavailable, refusal.bucket + " does not answer as S3 does" +
-                                               refusal.answer + "; check object_storage.endpoint"}};
+  return RetryDecision{
+      Remedy::kRetryBriefly,
+      {ErrorCode::kUnavailable, refusal.bucket + " does not answer as S3 does" + refusal.answer +
+                                    "; check object_storage.endpoint"}};
 }
 
-Setback JudgeFailure(const HttpReply& reply, const std::string& bucket, const S3Request& request) {
+RetryDecision JudgeFailure(const HttpReply& reply, const std::string& bucket,
+                           const S3Request& request) {
   if (reply.failure == HttpReply::Failure::kTooLarge && request.kind == RequestKind::kGet) {
     return {Remedy::kAnswer,
             {ErrorCode::kDataCorrupt,
@@ -163,7 +168,7 @@ Setback JudgeFailure(const HttpReply& reply, const std::string& bucket, const S3
 
 }  // namespace
 
-std::optional<Setback> JudgeReply(const HttpReply& reply, const TryContext& context) {
+std::optional<RetryDecision> JudgeReply(const HttpReply& reply, const TryContext& context) {
   if (IsSuccess(reply, context.request.kind)) return std::nullopt;
   const std::string bucket =
       "the bucket " + context.address.bucket + " at " + context.address.origin;
@@ -176,12 +181,12 @@ std::optional<Setback> JudgeReply(const HttpReply& reply, const TryContext& cont
       " (" + DescribeAnswer(reply.status, error, SecretsOf(context.credentials)) + ")";
   const Refusal refusal{context, reply.status, std::move(error), bucket, answer};
   for (const auto judge : {AsAnswer, AsWrongAddress, AsDenial, AsPassing}) {
-    if (std::optional<Setback> setback = judge(refusal)) return setback;
+    if (std::optional<RetryDecision> decision = judge(refusal)) return decision;
   }
-  return Setback{Remedy::kGiveUp,
-                 {ErrorCode::kInvalidArgument,
-                  bucket + " refuses a request" + answer +
-                      "; check object_storage.endpoint and object_storage.addressing"}};
+  return RetryDecision{Remedy::kGiveUp,
+                       {ErrorCode::kInvalidArgument,
+                        bucket + " refuses a request" + answer +
+                            "; check object_storage.endpoint and object_storage.addressing"}};
 }
 
 Error TransferError(const HttpReply& reply, const std::string& service, const std::string& option) {

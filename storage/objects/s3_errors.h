@@ -16,7 +16,7 @@
 
 namespace jangada::storage {
 
-struct Setback {
+struct RetryDecision {
   enum class Remedy : uint8_t {
     kAnswer,  // the bucket works: the key is missing or taken, or the range lies outside
     kGiveUp,
@@ -38,7 +38,7 @@ struct TryContext {
 };
 
 /// nullopt: the request has succeeded.
-std::optional<Setback> JudgeReply(const HttpReply& reply, const TryContext& context);
+std::optional<RetryDecision> JudgeReply(const HttpReply& reply, const TryContext& context);
 
 /// For a reply with a failure. `service`: "the bucket at URL". `option` gives its address.
 Error TransferError(const HttpReply& reply, const std::string& service, const std::string& option);
