@@ -1,6 +1,8 @@
 #include "storage/objects/credential_sources.h"
 
 #include <algorithm>
+#include <array>
+#include <string_view>
 #include <utility>
 
 #include "base/text_file.h"
@@ -16,6 +18,12 @@ using Fetched = Result<FetchedCredentials>;
 
 constexpr size_t kMaxSecretFileBytes = 256 << 10;
 constexpr int64_t kLongestLifetimeSeconds = 86'400;
+constexpr const char* kRelativeUri = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
+constexpr const char* kFullUri = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+constexpr const char* kContainerTokenFile = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
+/// The fixed addresses of the agents of ECS, and of EKS Pod Identity.
+constexpr std::array<std::string_view, 3> kAgentOrigins = {
+    "http://169.254.170.2", "http://169.254.170.23", "http://[fd00:ec2::23]"};
 constexpr const char* kRolesPath = "/latest/meta-data/iam/security-credentials/";
 
 Error NoCredentials(std::string sentence) {
@@ -142,7 +150,57 @@ void FromInstanceMetadata(const std::string& url, HttpLoop& loop, CredentialSour
             });
 }
 
+Fetched ReadContainerReply(const HttpReply& reply) {
+  const std::string service = "the container's credential endpoint";
+  if (reply.failure != HttpReply::Failure::kNone)
+    return TransferError(reply, service, "AWS_CONTAINER_CREDENTIALS_*");
+  std::optional<TemporaryCredentials> issued = ReadInstanceCredentials(reply.body);
+  if (reply.status == 200 && issued) return WithLifetime(*std::move(issued), reply);
+  const bool may_pass = reply.status >= 500 || reply.status == 429;
+  return Error{
+      may_pass ? ErrorCode::kUnavailable : ErrorCode::kPermissionDenied,
+      service + " gives no credentials (HTTP " + std::to_string(reply.status) +
+          "); check the role of the task, or the association of the pod's service account"};
+}
+
+Result<HttpRequest> ContainerRequest(const S3Options& options) {
+  TRY_ASSIGN(std::string url, ContainerCredentialsUrl(options));
+  HttpRequest request{.method = "GET", .url = std::move(url), .avoids_proxy = true};
+  std::string token = options.Variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
+  // Read each time: Kubernetes replaces the token before it expires.
+  if (const std::string file = options.Variable(kContainerTokenFile); !file.empty()) {
+    const Result<std::string> text = ReadTextFile(file, kMaxSecretFileBytes);
+    if (!text.ok()) return NoCredentials(kContainerTokenFile + (": " + text.error().message));
+    token = *text;
+  }
+  token.resize(std::min(token.find_first_of("\r\n"), token.size()));
+  if (!token.empty()) request.headers["authorization"] = token;
+  return request;
+}
+
+void FromContainer(const S3Options& options, HttpLoop& loop, CredentialSource::Done done) {
+  Result<HttpRequest> request = ContainerRequest(options);
+  if (!request.ok()) return done(request.error());
+  loop.Send(*std::move(request), [done = std::move(done)](const HttpReply& reply) mutable {
+    done(ReadContainerReply(reply));
+  });
+}
+
 }  // namespace
+
+Result<std::string> ContainerCredentialsUrl(const S3Options& options) {
+  if (const std::string path = options.Variable(kRelativeUri); !path.empty()) {
+    if (path.starts_with('/')) return std::string(kAgentOrigins.front()) + path;
+    return NoCredentials(std::string(kRelativeUri) + " must begin with a slash");
+  }
+  std::string url = options.Variable(kFullUri);
+  const bool names_agent = std::ranges::any_of(kAgentOrigins, [&url](std::string_view origin) {
+    return url.starts_with(std::string(origin) + "/");
+  });
+  if (url.starts_with("https://") || names_agent || NamesLoopback(url)) return url;
+  return NoCredentials(std::string(kFullUri) +
+                       " must use https, or name loopback or the agent of ECS or EKS");
+}
 
 CredentialSource ChooseCredentialSource(const S3Options& options, const S3Address& address,
                                         HttpLoop& loop) {
@@ -164,6 +222,10 @@ CredentialSource ChooseCredentialSource(const S3Options& options, const S3Addres
     return {"object_storage.instance_metadata_url", [&address, &loop](Done done) {
               FromInstanceMetadata(address.metadata_url, loop, std::move(done));
             }};
+  }
+  if (has(kRelativeUri) || has(kFullUri)) {
+    return {"the container's role",
+            [&options, &loop](Done done) { FromContainer(options, loop, std::move(done)); }};
   }
   return {"", [](Done done) {
             done(NoCredentials(

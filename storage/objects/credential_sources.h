@@ -1,6 +1,6 @@
 // Where credentials come from: the first that is configured of the credentials file, the
-// environment, a web identity token and instance metadata. A source that fails does not fall back
-// on the next, which might be another identity. Runs on the loop's thread.
+// environment, a web identity token, instance metadata and a container's endpoint. A source that
+// fails does not fall back on the next, which might be another identity. Runs on the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +27,10 @@ struct CredentialSource {
   /// Asks once. kUnavailable is worth another try. `done` may run inside the call.
   Callback<Done> fetch;
 };
+
+/// Where ECS or EKS Pod Identity serves this container's credentials, as its variables say. The
+/// request carries a secret, so without TLS it goes only to loopback or to those agents. Pure.
+Result<std::string> ContainerCredentialsUrl(const S3Options& options);
 
 /// REQUIRES: the arguments outlive the source.
 CredentialSource ChooseCredentialSource(const S3Options& options, const S3Address& address,

@@ -99,6 +99,37 @@ std::optional<RetryDecision> AsWrongAddress(const Refusal& refusal) {
   return std::nullopt;
 }
 
+/// Refusals that follow from the bucket's settings. They look like a missing right of S3, or like a
+/// fault of the server.
+std::optional<RetryDecision> AsBucketSetting(const Refusal& refusal) {
+  const auto give_up = [&refusal](ErrorCode code, const std::string& what,
+                                  const std::string& advice) {
+    return RetryDecision{Remedy::kGiveUp,
+                         {code, refusal.bucket + what + refusal.answer + "; " + advice}};
+  };
+  const ErrorDocument& error = refusal.error;
+  if (refusal.Is({"InvalidObjectState"})) {
+    return give_up(ErrorCode::kPermissionDenied,
+                   " has archived the object '" + Quote(refusal.context.request.key) + "'",
+                   "restore it to a storage class that can be read at once, and remove the "
+                   "lifecycle rule that moved it");
+  }
+  if (refusal.status == 507 || refusal.Is({"QuotaExceeded", "XMinioAdminBucketQuotaExceeded"})) {
+    return give_up(ErrorCode::kUnavailable, " is full",
+                   "raise its quota or give it more space, which the cluster also needs before it "
+                   "can delete objects");
+  }
+  const bool names_kms =
+      error.code.starts_with("KMS.") || error.message.find("kms:") != std::string::npos;
+  if (names_kms && refusal.status < 500 && error.code != "KMS.ThrottlingException") {
+    return give_up(ErrorCode::kPermissionDenied, " cannot use its KMS key",
+                   "enable the key, and allow kms:GenerateDataKey and kms:Decrypt on it for the "
+                   "credentials of " +
+                       refusal.context.credentials_source);
+  }
+  return std::nullopt;
+}
+
 std::optional<RetryDecision> AsDenial(const Refusal& refusal) {
   const std::string& source = refusal.context.credentials_source;
   const auto denied = [&refusal](Remedy remedy, const std::string& rest) {
@@ -129,7 +160,8 @@ std::optional<RetryDecision> AsDenial(const Refusal& refusal) {
 
 std::optional<RetryDecision> AsPassing(const Refusal& refusal) {
   const int status = refusal.status;
-  if (status == 429 || refusal.Is({"SlowDown", "SlowDownRead", "SlowDownWrite"})) {
+  if (status == 429 ||
+      refusal.Is({"SlowDown", "SlowDownRead", "SlowDownWrite", "KMS.ThrottlingException"})) {
     return RetryDecision{
         Remedy::kSlowDown,
         {ErrorCode::kUnavailable,
@@ -180,7 +212,7 @@ std::optional<RetryDecision> JudgeReply(const HttpReply& reply, const TryContext
   const std::string answer =
       " (" + DescribeAnswer(reply.status, error, SecretsOf(context.credentials)) + ")";
   const Refusal refusal{context, reply.status, std::move(error), bucket, answer};
-  for (const auto judge : {AsAnswer, AsWrongAddress, AsDenial, AsPassing}) {
+  for (const auto judge : {AsAnswer, AsWrongAddress, AsBucketSetting, AsDenial, AsPassing}) {
     if (std::optional<RetryDecision> decision = judge(refusal)) return decision;
   }
   return RetryDecision{Remedy::kGiveUp,

@@ -31,9 +31,11 @@ void Writes(S3Client& client, const std::string& key, Callback<Status> done) {
 
 void KeepsTakenKey(S3Client& client, const std::string& key, Callback<Status> done) {
   Put(client, {key, {Bytes::Copy("overwritten")}, /*if_absent=*/true},
-      Expecting<void>(ErrorCode::kAlreadyExists,
-                      "ignores If-None-Match, so two clusters could both own the backup",
-                      std::move(done)));
+      Expecting<void>(
+          ErrorCode::kAlreadyExists,
+          "ignores If-None-Match, so two clusters could both own the backup (Google Cloud "
+          "Storage does not work for this reason)",
+          std::move(done)));
 }
 
 void ChecksChecksum(S3Client& client, const std::string& key, Callback<Status> done) {

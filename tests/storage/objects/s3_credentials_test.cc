@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "base/clock.h"
+#include "storage/objects/credential_sources.h"
 #include "tests/storage/objects/s3_under_test.h"
 
 namespace jangada::storage {
@@ -93,7 +94,8 @@ TEST_F(S3Credentials, TemporaryKeysAreRenewedWhileTheOldOnesServe) {
 
 TEST_F(S3Credentials, KeysThatExpireEarlyAreRenewedOnceForAllCalls) {
   for (const auto& [source, kind, requests] :
-       {std::tuple{"web_identity", "sts", 1}, std::tuple{"instance", "metadata", 3}}) {
+       {std::tuple{"web_identity", "sts", 1}, std::tuple{"instance", "metadata", 3},
+        std::tuple{"container", "metadata", 1}}) {
     S3UnderTest bucket(server_.Options(source));
     ASSERT_EQ(Told(bucket.Put("k", "v")), "ok") << source;
     const int64_t before = server_.Count(kind);
@@ -108,6 +110,48 @@ TEST_F(S3Credentials, KeysThatExpireEarlyAreRenewedOnceForAllCalls) {
     }
     bucket.RunUntil([&] { return open == 0; });
     EXPECT_EQ(server_.Count(kind), before + requests);
+  }
+}
+
+TEST_F(S3Credentials, AContainersRefusedTokenIsNamedAndNotShown) {
+  S3Options options = server_.Options("container");
+  options.environment.erase("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+  options.environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "stale-token";
+  EXPECT_THAT(Told(S3UnderTest(options).Put("k", "v")),
+              AllOf(StartsWith("PERMISSION_DENIED"), HasSubstr("container's credential endpoint"),
+                    Not(HasSubstr("stale-token"))));
+}
+
+/// It sends no request.
+TEST(ContainerCredentialsUrlTest, PlainHttpGoesOnlyToLoopbackAndToTheAgents) {
+  const auto url_of = [](const std::string& kind, const std::string& value) {
+    const Result<std::string> url = ContainerCredentialsUrl(
+        {.environment = {{"AWS_CONTAINER_CREDENTIALS_" + kind + "_URI", value}}});
+    return url.ok() ? *url : "refused";
+  };
+  EXPECT_EQ(url_of("RELATIVE", "/v2/id"), "http://169.254.170.2/v2/id");
+  EXPECT_EQ(url_of("RELATIVE", "@example.com/"), "refused");
+  for (const char* url : {"http://169.254.170.23/v1/credentials", "http://[fd00:ec2::23]/v1",
+                          "http://127.0.0.1:80/keys", "https://example.com/keys"}) {
+    EXPECT_EQ(url_of("FULL", url), url);
+  }
+  for (const char* url :
+       {"http://example.com/", "http://169.254.170.2.example.com/",
+        "http://169.254.170.2@example.com/", "http://127.0.0.1@example.com/", "keys"}) {
+    EXPECT_EQ(url_of("FULL", url), "refused") << url;
+  }
+}
+
+TEST_F(S3Credentials, RefusalsThatNoRightOfS3MendsNameTheirCause) {
+  S3UnderTest bucket(server_.Options());
+  for (const auto& [fault, advice] :
+       {std::pair{"kms_denied", "allow kms:GenerateDataKey and kms:Decrypt"},
+        {"kms_disabled", "enable the key"},
+        {"archived", "has archived the object"},
+        {"quota", "is full"},
+        {"no_space", "is full"}}) {
+    server_.FailNext(fault);
+    EXPECT_THAT(Told(bucket.Get({"k"})), AllOf(HasSubstr(advice), Not(HasSubstr("s3:GetObject"))));
   }
 }
 
