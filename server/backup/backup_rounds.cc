@@ -37,7 +37,17 @@ void BackupRounds::StartRound() {
   };
   Steps<Round>()
       .Then([this, backup](Round& round, const Next& next) {
-        FindLastGeneration(context_, backup->id, next.IntoIfFound(round.last_generation));
+        FindLastOwnerObject(context_, backup->id, next.IntoIfFound(round.last_generation));
+      })
+      .Then([this, backup](Round& round, const Next& next) {
+        // An owner object may be lost: this cluster's, or that of one that took over meanwhile.
+        const bool is_known = round.last_generation > backup->generation ||
+                              (round.last_generation == backup->generation &&
+                               context_.bucket.ownership() == Ownership::kOwner);
+        if (is_known) return next();
+        round.last_generation.reset();
+        FindLastGenerationAndRepair(context_, backup->id, backup->generation,
+                                    next.IntoIfFound(round.last_generation));
       })
       .Then([this, backup](const Round& round) {
         return UpdateOwnership(*backup, round.last_generation);

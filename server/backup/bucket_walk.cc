@@ -76,6 +76,10 @@ BucketWalk::BucketWalk(const Context& context, Options options,
   for (const RestorePoint::Fault& fault : options_.newest->faults) {
     AddFault(fault.key, fault.what, nullptr);
   }
+  for (const RestorePoint::Fault& fault : options_.newest->damaged_copies) {
+    // A sweep has the image written again, so only a verification reports it.
+    if (!options_.deletes_future) AddFault(fault.key, fault.what, nullptr);
+  }
   if (options_.fault) AddFault(options_.fault->key, options_.fault->what, nullptr);
 }
 

@@ -1,10 +1,12 @@
 #include "server/backup/catalog.h"
 
+#include <algorithm>
 #include <limits>
 #include <string>
 #include <utility>
 
 #include "base/for_each.h"
+#include "base/log.h"
 #include "base/steps.h"
 #include "server/bucket/keys.h"
 #include "server/controller/backup_changes.h"
@@ -19,22 +21,76 @@ constexpr int64_t kAnyDate = std::numeric_limits<int64_t>::max();
 
 std::string OwnId(const Context& context) { return context.metadata.Get()->cluster_id.ToString(); }
 
-void FindLastOwner(const Context& context, const Uuid& backup, const std::string& after,
-                   Callback<Result<uint32_t>> done) {
-  auto on_listed = [&context, backup, done = std::move(done)](const Listing& listing) mutable {
+Error NoBackup(const Context& context, const Uuid& backup) {
+  return {ErrorCode::kNotFound,
+          context.bucket.config().url + " holds no backup " + backup.ToString()};
+}
+
+using GenerationParser = std::optional<uint32_t> (*)(std::string_view);
+
+/// Raises `highest` to the highest generation that a listed key names.
+void ListGenerations(const Context& context, const storage::ListObjects& request,
+                     GenerationParser parse, std::optional<uint32_t>* highest,
+                     Callback<Status> done) {
+  auto on_listed = [=, &context, done = std::move(done)](const Listing& listing) mutable {
     if (!listing.ok()) return done(listing.error());
-    if (listing->has_more) {
-      return FindLastOwner(context, backup, listing->objects.back().key, std::move(done));
+    for (const storage::ObjectListing::Object& object : listing->objects) {
+      *highest = std::max(*highest, parse(object.key));
     }
-    const std::optional<uint32_t> last = listing->objects.empty()
-                                             ? std::nullopt
-                                             : bucket::ParseOwnerKey(listing->objects.back().key);
-    if (last) return done(*last);
-    done(Error{ErrorCode::kNotFound,
-               context.bucket.config().url + " holds no backup " + backup.ToString()});
+    if (!listing->has_more) return done({});
+    storage::ListObjects rest = request;
+    rest.after = listing->objects.back().key;
+    ListGenerations(context, rest, parse, highest, std::move(done));
   };
-  context.store().List({.prefix = bucket::OwnersFolder(backup), .after = after}, context.executor,
-                       std::move(on_listed));
+  context.store().List(request, context.executor, std::move(on_listed));
+}
+
+/// The highest generations of a backup.
+struct Generations {
+  std::optional<uint32_t> with_owner_object;
+  std::optional<uint32_t> with_contents;  // an image or a tail
+
+  std::optional<uint32_t> last() const { return std::max(with_owner_object, with_contents); }
+};
+
+Steps<Generations> ListOwnerObjects(const Context& context, const Uuid& backup) {
+  return Steps<Generations>().Then([&context, backup](Generations& found, const Next& next) {
+    ListGenerations(context, {.prefix = bucket::OwnersFolder(backup)}, bucket::ParseOwnerKey,
+                    &found.with_owner_object, next);
+  });
+}
+
+Steps<Generations> ListAllGenerations(const Context& context, const Uuid& backup) {
+  return ListOwnerObjects(context, backup)
+      .Then([&context, backup](Generations& found, const Next& next) {
+        ListGenerations(context, {.prefix = bucket::FolderOf(backup), .folders = true},
+                        bucket::ParseGenerationFolder, &found.with_contents, next);
+      });
+}
+
+void AnswerLast(const Context& context, const Uuid& backup, Steps<Generations> steps,
+                Callback<Result<uint32_t>> done) {
+  std::move(steps).RunAndAnswer(std::move(done), [&context, backup](const Generations& found) {
+    const std::optional<uint32_t> last = found.last();
+    return last ? Result<uint32_t>(*last) : NoBackup(context, backup);
+  });
+}
+
+/// An emptied bucket may hold a tail that was just under way, so an image must prove that the
+/// generation is still there.
+void RewriteOwnerObject(const Context& context, const Uuid& backup, uint32_t generation,
+                        Callback<Status> done) {
+  Steps<int64_t>()
+      .Then([&context, backup, generation](int64_t& image_ms, const Next& next) {
+        FindNewest(context, bucket::ImagesFolder(backup, generation), kAnyDate,
+                   next.Into(image_ms));
+      })
+      .Then([&context, backup, generation](int64_t image_ms, const Next& next) {
+        if (image_ms == 0) return next(NoBackup(context, backup));
+        log::Warn("writing the backup's lost owner object again generation={}", generation);
+        ClaimGeneration(context, backup, generation, next);
+      })
+      .Run(std::move(done));
 }
 
 /// Whether the owner object of that generation names this cluster.
@@ -58,8 +114,8 @@ std::vector<Uuid> OtherIdsIn(const Context& context, const storage::ObjectListin
   return ids;
 }
 
-/// Appends `id` to `owned`, unless it has no owner: then it is left from a probe, or from a backup
-/// that was deleted.
+/// Appends `id` to `owned`, unless it has no generation: then it is left from a probe, or from a
+/// backup that was deleted.
 void AddIfOwned(const Context& context, const Uuid& id, std::vector<Uuid>* owned,
                 Callback<Status> done) {
   FindLastGeneration(
@@ -132,14 +188,32 @@ void FindOwner(const Context& context, const Uuid& backup, Callback<Result<Owner
                    next.Into(owner.wrote_ms));
       })
       .Then([&context, backup](Owner& owner, const Next& next) {
-        IsOwnGeneration(context, backup, owner.generation, next.Into(owner.is_this_cluster));
+        IsOwnGeneration(context, backup, owner.generation,
+                        [&owner, next](const Result<bool>& is_own) {
+                          owner.has_object = is_own.ok();
+                          next.IntoIfFound(owner.is_this_cluster)(is_own);
+                        });
       })
       .RunAndAnswer(std::move(done));
 }
 
 void FindLastGeneration(const Context& context, const Uuid& backup,
                         Callback<Result<uint32_t>> done) {
-  FindLastOwner(context, backup, "", std::move(done));
+  AnswerLast(context, backup, ListAllGenerations(context, backup), std::move(done));
+}
+
+void FindLastOwnerObject(const Context& context, const Uuid& backup,
+                         Callback<Result<uint32_t>> done) {
+  AnswerLast(context, backup, ListOwnerObjects(context, backup), std::move(done));
+}
+
+void FindLastGenerationAndRepair(const Context& context, const Uuid& backup, uint32_t own,
+                                 Callback<Result<uint32_t>> done) {
+  const auto repair = [&context, backup, own](const Generations& found, const Next& next) {
+    if (found.last() != own || found.with_owner_object == own) return next();
+    RewriteOwnerObject(context, backup, own, next);
+  };
+  AnswerLast(context, backup, ListAllGenerations(context, backup).Then(repair), std::move(done));
 }
 
 void FindNewest(const Context& context, const std::string& folder, int64_t until_ms,

@@ -1,5 +1,6 @@
 // The catalog of a bucket: which backups it holds, and who owns them. A cluster takes a backup over
-// by creating the next generation's owner object, which only one can.
+// by creating the next generation's owner object, which only one can. That object may be lost, so
+// the last generation is the highest that has an owner object, an image or a tail.
 #pragma once
 
 #include <cstdint>
@@ -16,13 +17,22 @@ struct Owner {
   uint32_t generation = 0;
   int64_t wrote_ms = 0;  // the date of its newest tail; 0: it has written none
   bool is_this_cluster = false;
+  bool has_object = true;  // else it is not known which cluster that is
 };
 
-/// kNotFound: the bucket has no owner object of that backup.
+/// kNotFound: the bucket does not hold that backup.
 void FindOwner(const Context& context, const Uuid& backup, Callback<Result<Owner>> done);
-/// Only the owner's generation, in one request. kNotFound.
+/// Only the owner's generation, in two requests. kNotFound.
 void FindLastGeneration(const Context& context, const Uuid& backup,
                         Callback<Result<uint32_t>> done);
+/// The generation of the last owner object, in one request. kNotFound.
+void FindLastOwnerObject(const Context& context, const Uuid& backup,
+                         Callback<Result<uint32_t>> done);
+/// The last generation, for a cluster that has owned `own`. If that is still the last one and has
+/// lost only its owner object, the object is written again. kNotFound: the bucket holds too little
+/// of it to be this cluster's backup.
+void FindLastGenerationAndRepair(const Context& context, const Uuid& backup, uint32_t own,
+                                 Callback<Result<uint32_t>> done);
 
 /// The date of the newest object in a folder of images or tails, up to `until_ms`; 0: it has none.
 void FindNewest(const Context& context, const std::string& folder, int64_t until_ms,

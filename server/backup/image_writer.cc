@@ -3,19 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/log.h"
+#include "base/steps.h"
 #include "server/bucket/envelope.h"
 #include "server/controller/backup_changes.h"
 
 namespace jangada::server::backup {
 
-void ImageWriter::ForgetImage() {
+void ImageWriter::Reset() {
   image_ = {};
   imaged_version_ = 0;
-}
-
-void ImageWriter::Reset() {
-  ForgetImage();
-  imaged_ms_ = 0;
+  imaged_ms_ = written_date_ms_ = 0;
 }
 
 bool ImageWriter::ForgetFutureDates(int64_t now_ms) {
@@ -25,8 +23,15 @@ bool ImageWriter::ForgetFutureDates(int64_t now_ms) {
   return true;
 }
 
-void ImageWriter::CompareWith(const RestorePoint& newest) {
-  if (newest.image_ms < key_date_ms_ && key_date_ms_ <= newest.query.until_ms) ForgetImage();
+void ImageWriter::CompareWith(const Result<PointPtr>& newest, int64_t until_ms,
+                              int64_t written_ms) {
+  if (written_ms == 0 || written_ms != key_date_ms_ || written_ms > until_ms) return;
+  const bool is_lost = newest.ok() ? (*newest)->image_ms < written_ms || (*newest)->image_copies < 2
+                                   : newest.error().code == ErrorCode::kNotFound ||
+                                         newest.error().code == ErrorCode::kDataCorrupt;
+  if (!is_lost) return;
+  log::Warn("writing the image again, since a copy in the bucket is missing or damaged");
+  Reset();
 }
 
 bool ImageWriter::IsDue(int64_t now_ms) {
@@ -53,6 +58,7 @@ void ImageWriter::Put(const ClusterMetadata& metadata, int64_t date_ms, Callback
       image_ = image;
       imaged_version_ = version;
       imaged_ms_ = date_ms;
+      written_date_ms_ = key_date_ms_;
     } else {
       image_ = {};  // it may be there all the same
       bucket::NoteTrouble(put.error());
@@ -61,11 +67,15 @@ void ImageWriter::Put(const ClusterMetadata& metadata, int64_t date_ms, Callback
   };
   if (image == image_) return on_written({});
   key_date_ms_ = date_ms;
-  const bucket::DatedKey name{date_ms, context_.broker.self(), std::ssize(image)};
-  const BackupState& backup = *metadata.backup;
-  context_.store().Put(
-      {.key = name.In(bucket::ImagesFolder(backup.id, backup.generation)), .parts = {image}},
-      context_.executor, std::move(on_written));
+  const std::string folder = bucket::ImagesFolder(metadata.backup->id, metadata.backup->generation);
+  const auto put_as = [this, image, date_ms, folder](NodeId node, const Next& next) {
+    const bucket::DatedKey name{date_ms, node, std::ssize(image)};
+    context_.store().Put({.key = name.In(folder), .parts = {image}}, context_.executor, next);
+  };
+  Steps()
+      .Then([this, put_as](const Next& next) { put_as(context_.broker.self(), next); })
+      .Then([put_as](const Next& next) { put_as(bucket::kSecondCopy, next); })
+      .Run(std::move(on_written));
 }
 
 }  // namespace jangada::server::backup

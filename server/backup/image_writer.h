@@ -1,11 +1,11 @@
-// ImageWriter: writes an image of the cluster's metadata to the bucket when that has changed. On
-// the controller's leader.
+// ImageWriter: writes an image of the cluster's metadata to the bucket when that has changed. No
+// restore works without one, and it may stay the only one for years, so it has two copies. On the
+// controller's leader.
 #pragma once
 
 #include <cstdint>
 
-#include "server/backup/context.h"
-#include "server/backup/restore_point.h"
+#include "server/backup/point_loader.h"
 
 namespace jangada::server::backup {
 
@@ -17,8 +17,11 @@ class ImageWriter {
   void Reset();
   /// Whether its dates lay in the future, because most clocks were wrong. Then an image is due.
   bool ForgetFutureDates(int64_t now_ms);
-  /// Makes an image due if the bucket has lost the last one, or that is damaged.
-  void CompareWith(const RestorePoint& newest);
+  /// Writes the image again if a copy of it is missing or damaged. `newest`: the point up to
+  /// `until_ms`, which was read while written_date_ms() was `written_ms`.
+  void CompareWith(const Result<PointPtr>& newest, int64_t until_ms, int64_t written_ms);
+  /// The date in the keys of the last image that is whole; 0: there is none.
+  int64_t written_date_ms() const { return written_date_ms_; }
 
   /// False: the metadata has not changed, so the last image counts up to `now_ms`.
   bool IsDue(int64_t now_ms);
@@ -29,13 +32,13 @@ class ImageWriter {
   int64_t imaged_ms() const { return imaged_ms_; }
 
  private:
-  void ForgetImage();
   void Put(const ClusterMetadata& metadata, int64_t date_ms, Callback<Status> done);
 
   const Context& context_;
   Bytes image_;                  // the last that this leader wrote
   uint64_t imaged_version_ = 0;  // of the metadata
   int64_t imaged_ms_ = 0;
+  int64_t written_date_ms_ = 0;
   int64_t key_date_ms_ = 0;  // of the last image that it tried to write
 };
 

@@ -3,7 +3,9 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/steps.h"
 #include "server/backup/catalog.h"
@@ -16,10 +18,15 @@ namespace jangada::server::backup {
 namespace {
 
 /// Beyond so many damaged ones in a row, no older image is tried.
-constexpr int32_t kImagesToTry = 8;
+constexpr int32_t kImagesToTry = 16;
 
 bool IsDamage(const Error& error) {
   return error.code == ErrorCode::kDataCorrupt || error.code == ErrorCode::kNotFound;
+}
+
+std::optional<int64_t> DateOf(const std::string& key) {
+  const std::optional<bucket::DatedKey> name = bucket::DatedKey::Parse(key);
+  return name ? std::optional(name->date_ms) : std::nullopt;
 }
 
 class PointLoader : public std::enable_shared_from_this<PointLoader> {
@@ -47,33 +54,44 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
     ReadImage();
   }
 
+  /// Reads all copies of the newest image that has a sound one.
   void ReadImage() {
-    if (!listed_.empty()) {
+    const bool is_found = point_.image_copies > 0;
+    if (!listed_.empty() && (!is_found || DateOf(listed_.front().key) == point_.image_ms)) {
       return context_.store().Get({.key = listed_.front().key}, context_.executor,
                                   std::bind_front(&PointLoader::OnImage, shared_from_this()));
     }
+    for (std::string& key : damaged_images_) {
+      const bool has_sound_copy = is_found && DateOf(key) == point_.image_ms;
+      (has_sound_copy ? point_.damaged_copies : point_.faults)
+          .push_back({std::move(key), "is damaged"});
+    }
+    if (is_found) return BeginPass();
     if (!point_.faults.empty()) return done_(bucket::DamagedObject(point_.faults.front().key));
     done_(Error{ErrorCode::kNotFound, "the backup has no list of topics from that moment"});
   }
 
   Status TakeImage(const std::string& key, const Result<Bytes>& bytes) {
     if (!bytes.ok()) return bytes.error();
-    const std::optional<bucket::DatedKey> name = bucket::DatedKey::Parse(key);
-    if (!name) return bucket::DamagedObject(key);
+    const std::optional<int64_t> date_ms = DateOf(key);
+    if (!date_ms) return bucket::DamagedObject(key);
     TRY_ASSIGN(const std::string_view contents, bucket::Unseal(bytes->view(), key));
-    TRY_ASSIGN(point_.image, record::DecodeMetadata(contents));
-    point_.image_bytes = contents;
-    point_.image_ms = name->date_ms;
+    if (point_.image_copies == 0) {
+      TRY_ASSIGN(point_.image, record::DecodeMetadata(contents));
+      point_.image_bytes = contents;
+      point_.image_ms = *date_ms;
+    }
+    ++point_.image_copies;
     return {};
   }
 
   void OnImage(const Result<Bytes>& bytes) {
-    const std::string key = std::move(listed_.front().key);
+    std::string key = std::move(listed_.front().key);
     listed_.pop_front();
-    const Status taken = TakeImage(key, bytes);
-    if (taken.ok()) return BeginPass();
-    if (!IsDamage(taken.error())) return done_(taken.error());
-    point_.faults.push_back({key, "is damaged"});
+    if (const Status taken = TakeImage(key, bytes); !taken.ok()) {
+      if (!IsDamage(taken.error())) return done_(taken.error());
+      damaged_images_.push_back(std::move(key));
+    }
     ReadImage();
   }
 
@@ -147,6 +165,7 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
   RestorePoint point_;  // without what tails say
   Callback<Result<PointPtr>> done_;
   std::deque<storage::ObjectListing::Object> listed_;  // images
+  std::vector<std::string> damaged_images_;
 
   // Of the pass under way.
   RestorePoint pass_;

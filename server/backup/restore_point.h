@@ -61,6 +61,8 @@ struct RestorePoint {
   std::string image_bytes = {};
   ClusterMetadata image = {};
   int64_t image_ms = 0;
+  int32_t image_copies = 0;                // that are sound
+  std::vector<Fault> damaged_copies = {};  // of that image; they cost a restore nothing
 
   int64_t newest_ms = 0;    // of the tails; 0: there is none
   int64_t complete_ms = 0;  // of all partitions that have ever been

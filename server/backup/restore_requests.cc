@@ -50,6 +50,11 @@ void PlanFrom(const Context& context, const Uuid& backup, const Owner& owner, in
     plan.set_owner_generation(owner.generation);
     plan.set_owner_wrote_ms(owner.wrote_ms);
     plan.set_goes_back(asked_ms > 0);
+    if (!owner.has_object) {
+      plan.add_warnings(
+          "the object " + bucket::OwnerKey(backup, owner.generation) +
+          " is missing; it only names the owner, so the restore loses nothing by that");
+    }
     if (asked_ms == 0 && owner.wrote_ms > until_ms) {
       plan.add_warnings(
           "the backup has tails with dates in the future, which are left out; check "

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "server/backup/bucket_walk.h"
+#include "server/backup/catalog.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -42,11 +43,11 @@ void Sweeper::Poll(const BackupState& backup) {
   if (sweeping_.is_set() || !(is_due || IsErasurePending(backup))) return;
   if (!context_.date.IsAgreed(context_.executor)) return;
   Steps<Sweep>({backup, is_due})
-      .Then([this](Sweep& sweep, const Next& next) {
-        LoadPoint(context_, {sweep.backup.id, sweep.backup.generation, context_.NowMs()},
-                  next.Into(sweep.newest));
-      })
+      .Then(std::bind_front(&Sweeper::FindNewest, this))
       .Then(std::bind_front(&Sweeper::FindOldestKept, this))
+      .Then([this](Sweep& sweep, const Next& next) {
+        FindLastGeneration(context_, sweep.backup.id, next.Into(sweep.last_generation));
+      })
       .Then(std::bind_front(&Sweeper::ConfirmGeneration, this))
       .Then(std::bind_front(&Sweeper::Walk, this))
       .Then(std::bind_front(&Sweeper::RecordErasure, this))
@@ -55,9 +56,19 @@ void Sweeper::Poll(const BackupState& backup) {
       });
 }
 
+void Sweeper::FindNewest(Sweep& sweep, const Next& next) {
+  const PointQuery query{sweep.backup.id, sweep.backup.generation, context_.NowMs()};
+  LoadPoint(context_, query,
+            [this, &sweep, next, query,
+             written_ms = images_.written_date_ms()](const Result<PointPtr>& newest) {
+              images_.CompareWith(newest, query.until_ms, written_ms);
+              next.Into(sweep.newest)(newest);
+            });
+}
+
 void Sweeper::FindOldestKept(Sweep& sweep, const Next& next) {
   const RestorePoint& newest = *sweep.newest;
-  images_.CompareWith(newest);
+
   sweep.erases = IsErasurePending(sweep.backup) && newest.reaches_floor &&
                  std::min(newest.floor_ms, newest.erased_ms) >= sweep.backup.erase_ms;
   if (sweep.erases) {
@@ -71,6 +82,11 @@ void Sweeper::FindOldestKept(Sweep& sweep, const Next& next) {
 }
 
 void Sweeper::ConfirmGeneration(const Sweep& sweep, const Next& next) {
+  // The rounds list only owner objects, and a successor may have lost its own.
+  if (sweep.last_generation != sweep.backup.generation) {
+    context_.bucket.SetOwnership(bucket::Ownership::kUnknown);
+    return next.SkipRest();
+  }
   context_.AwaitCurrentMetadata([this, &sweep, next](const Status& current) {
     const bool holds =
         current.ok() && context_.bucket.backup()->generation == sweep.backup.generation;

@@ -35,11 +35,13 @@ class Sweeper {
     bool is_due = false;  // by the time; else it runs only if it can carry out an erasure
     PointPtr newest = {};
     PointPtr oldest_kept = {};
+    uint32_t last_generation = 0;  // in the bucket
     bool erases = false;
     bool has_walked = false;
   };
 
   bool IsErasurePending(const BackupState& backup) const;
+  void FindNewest(Sweep& sweep, const Next& next);
   void FindOldestKept(Sweep& sweep, const Next& next);
   void ConfirmGeneration(const Sweep& sweep, const Next& next);
   void Walk(Sweep& sweep, const Next& next);

@@ -57,6 +57,10 @@ std::optional<uint32_t> ParseOwnerKey(std::string_view key) {
   return static_cast<uint32_t>(numbers[0]);
 }
 
+std::optional<uint32_t> ParseGenerationFolder(std::string_view folder) {
+  return folder.ends_with('/') ? ParseOwnerKey(folder.substr(0, folder.size() - 1)) : std::nullopt;
+}
+
 std::string ImagesFolder(const Uuid& backup, uint32_t generation) {
   return FolderOf(backup) + Padded(generation, kGenerationDigits) + "/images/";
 }

@@ -21,11 +21,16 @@ std::string OwnersFolder(const Uuid& backup);
 std::string OwnerKey(const Uuid& backup, uint32_t generation);
 std::optional<uint32_t> ParseOwnerKey(std::string_view key);
 
+/// Of a folder "ID/GEN/", which holds the images and tails of one generation.
+std::optional<uint32_t> ParseGenerationFolder(std::string_view folder);
 std::string ImagesFolder(const Uuid& backup, uint32_t generation);
 std::string TailsFolder(const Uuid& backup, uint32_t generation);
 /// In either folder, the keys of objects up to that date sort behind this one, and later ones
 /// before.
 std::string KeyBefore(const std::string& folder, int64_t date_ms);
+
+/// Stands for the writer in the key of an image's second copy. No node has this id.
+inline constexpr NodeId kSecondCopy{0};
 
 /// An image or a tail.
 struct DatedKey {

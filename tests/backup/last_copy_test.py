@@ -8,7 +8,7 @@ from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from tests.backup.case import BucketCase, await_tiered, consume, produce, values
-from tests.fixture.backups import PATIENCE, await_upload, tiered
+from tests.fixture.backups import PATIENCE, await_backup, await_upload, tiered
 from tests.fixture.local_cluster import wait_until
 
 
@@ -24,6 +24,54 @@ class LastCopyTest(BucketCase):
             return answer.exception(PATIENCE)
         self.assertEqual(alter({"max.message.bytes": "2000000"}).args[0].code(), KafkaError.INVALID_CONFIG)
         self.assertIsNone(alter({"max.message.bytes": "2000000", "remote.storage.enable": "true"}))
+
+    def keys(self, folder):
+        return sorted(key for key in self.bucket.objects() if f"/{folder}/" in key)
+
+    def start_with_records(self, *settings):
+        cluster = self.start(*settings)
+        cluster.create("payments")
+        produce(cluster, "payments", sent := values(3))
+        await_upload(cluster.json)
+        return cluster, sent
+
+    def test_a_restore_needs_neither_the_owner_object_nor_both_copies_of_the_image(self):
+        cluster, sent = self.start_with_records()
+        cluster.kill(1)
+        self.bucket.delete(*self.keys("owners"))
+        self.bucket.flip_bit(damaged := self.keys("images")[0], at=20)
+
+        restored = self.start()
+        faults = json.loads(restored.attempt("bucket", "verify", "-o", "json").stdout)["faults"]
+        self.assertEqual([damaged.endswith(fault["key"]) for fault in faults], [True])
+        self.assertIn("/owners/000000 is missing", restored.do("cluster", "restore", "--save", restored.plan_file))
+        restored.apply("--force")
+        self.assertEqual(consume(restored, "payments"), sent)
+
+    def test_the_owner_writes_its_image_and_its_owner_object_again(self):
+        cluster, _ = self.start_with_records("object_storage.delete_delay_ms=2000")
+        wait_until(lambda: len(self.keys("images")) == 2, PATIENCE, "the sweep to leave one image", 0.2)
+        for key in (damaged := self.keys("images")):
+            self.bucket.flip_bit(key, at=20)
+        self.bucket.delete(*(owners := self.keys("owners")))
+        wait_until(lambda: len(set(self.keys("images")) - set(damaged)) >= 2, PATIENCE, "a new image", 0.2)
+        wait_until(lambda: self.keys("owners") == owners, PATIENCE, "the owner object", 0.2)
+        self.assertTrue(cluster.json("bucket", "verify")["sound"])
+
+    def test_a_former_owner_stays_fenced_when_its_successors_owner_object_is_lost(self):
+        former, _ = self.start_with_records()
+        former.stop()
+        successor = self.start()
+        successor.plan()
+        successor.apply("--force")
+        await_upload(successor.json)
+        successor.kill(1)
+        self.bucket.delete(self.keys("owners")[-1])
+        objects = set(self.bucket.objects())
+
+        former.start()
+        await_backup(former.json, lambda status: status["state"] == "read-only", "the former owner to notice")
+        self.assertEqual([key for key in set(self.bucket.objects()) - objects if "/000001/" not in key], [])
 
 
 if __name__ == "__main__":

@@ -37,7 +37,8 @@ def leftovers(keys: Iterable[str], topic_ids: Collection[str], quiet_ms: int, no
                 pass
             case _:
                 found.append(key)
-    return found + sorted(images)[1:]
+    newest = min(images, default="").rsplit("-", 2)[0]  # up to its date, which both copies have
+    return found + [key for key in images if not key.startswith(newest)]
 
 
 def await_sweep(lab: Lab) -> list[str]:

@@ -268,19 +268,20 @@ Status BucketWorkload::Impl::Erase() {
 }
 
 /// Of the objects from before that date only those stay that the indexes name, the owners' objects
-/// and the newest image.
+/// and the copies of the newest image.
 Status BucketWorkload::Impl::AwaitSweep(int64_t date_ms) {
   const std::set<std::string> named = model_.AllNamed();
   const server::BackupState& backup = *model_.metadata().backup;
   const Objects& objects = bucket_.objects();
   const std::string image =
       objects.lower_bound(server::bucket::ImagesFolder(backup.id, backup.generation))->first;
+  const std::string copies = image.substr(0, image.find('-', image.rfind('/')));  // up to its date
   std::vector<std::string> garbage;
   for (const auto& [key, contents] : objects) {
     const auto chunk = server::bucket::ParseChunkKey(key);
     const auto dated = server::bucket::DatedKey::Parse(key);
     const bool is_old = chunk ? chunk->id.date_ms < date_ms : dated && dated->date_ms < date_ms;
-    if (is_old && !named.contains(key) && key != image) garbage.push_back(key);
+    if (is_old && !named.contains(key) && !key.starts_with(copies)) garbage.push_back(key);
   }
   return director_.Await([&] {
     std::erase_if(garbage, [&objects](const std::string& key) { return !objects.contains(key); });
