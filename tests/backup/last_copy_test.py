@@ -7,8 +7,9 @@ import warnings
 from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from tests.backup.case import BucketCase, await_tiered, consume, produce, values
-from tests.fixture.backups import PATIENCE, await_backup, await_upload, tiered
+from tests.backup.case import BucketCase, await_tiered, consume, listed_offset, produce, values
+from tests.backup.raw_kafka import EARLIEST_LOCAL
+from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_upload, tiered
 from tests.fixture.local_cluster import wait_until
 
 
@@ -72,6 +73,24 @@ class LastCopyTest(BucketCase):
         former.start()
         await_backup(former.json, lambda status: status["state"] == "read-only", "the former owner to notice")
         self.assertEqual([key for key in set(self.bucket.objects()) - objects if "/000001/" not in key], [])
+
+    def test_records_stay_on_the_disk_while_the_bucket_lacks_their_chunk(self):
+        cluster = self.start("object_storage.chunk_age_ms=200")
+        cluster.create("events", *tiered(3_600_000))
+        sent = values(3)
+        for value in sent:
+            produce(cluster, "events", [value])
+            await_chunks(cluster.json)
+        contents = self.bucket.read(lost := self.chunks(cluster, "events")[1])
+        self.bucket.delete(lost)
+
+        cluster.do("topic", "alter", "events", "--set", "local.retention.ms=100")
+        wait_until(lambda: listed_offset(cluster, "events", EARLIEST_LOCAL) > 0, PATIENCE, "a local trim", 0.1)
+        self.assertEqual(listed_offset(cluster, "events", EARLIEST_LOCAL), 1)
+        wait_until(lambda: "bucket verify" in cluster.run("status", check=False), PATIENCE, "a warning", 0.2)
+        self.assertEqual(consume(cluster, "events"), sent)
+        self.bucket.write(lost, contents)
+        await_tiered(cluster, "events")
 
 
 if __name__ == "__main__":

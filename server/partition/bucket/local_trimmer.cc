@@ -11,6 +11,13 @@
 
 namespace jangada::server {
 
+namespace {
+
+/// Bounds a round's requests, and the time between the first of them and the trim.
+constexpr int kMostChunksOfTrim = 64;
+
+}  // namespace
+
 void LocalTrimmer::OnRound() {
   const TopicConfig& config = core_.config();
   const PartitionState& state = core_.state();
@@ -27,10 +34,6 @@ void LocalTrimmer::OnRound() {
       .retention_ms = core_.context().MayDeleteByAge() ? config.local_retention_ms : -1,
       .retention_bytes = config.local_retention_bytes};
   if (policy.retention_ms < 0 && policy.retention_bytes < 0) return;
-  struct Trim {
-    std::vector<storage::SparseRow> rows;
-    int64_t offset = 0;
-  };
   Steps<Trim>()
       .While(lifetime_.watch())
       .Then([this, policy](Trim& trim, const Next& next) {
@@ -45,37 +48,44 @@ void LocalTrimmer::OnRound() {
       .Then([this, policy](Trim& trim, const Next& next) {
         FindFirstKeptChunk(core_, policy, core_.state().local_start_offset(), trim.rows,
                            [&trim, next](const KeptChunk& kept) {
-                             trim.offset = kept.offset;
+                             trim.wanted_offset = kept.offset;
+
                              next();
                            });
       })
-      .Then([this](Trim& trim, const Next& next) { LimitToVerified(trim.offset, next); })
+      .Then([this](Trim& trim, const Next& next) {
+        trim.verified_offset = core_.state().local_start_offset();
+        VerifyChunks(trim, next);
+      })
       .Then([this](const Trim& trim, const Next& next) {
-        if (trim.offset <= core_.state().local_start_offset()) return next();
+        const int64_t offset = std::min(trim.wanted_offset, trim.verified_offset);
+        if (offset <= core_.state().local_start_offset()) return next();
         const bucket::BucketCommand command{.kind = bucket::BucketCommand::Kind::kTrimLocal,
-                                            .offset = trim.offset};
+                                            .offset = offset};
         core_.replica().Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
                                next.DroppingValue());
       })
       .Run([hold = trimming_.Set()](const Status&) {});  // the next round tries again
 }
 
-/// After `take-over --upload-again`, a partition with remote records keeps its older chunks. The
-/// bucket may have lost them, so each is read before its records leave the disks.
-void LocalTrimmer::LimitToVerified(int64_t& offset, const Next& next) {
-  const int64_t start = core_.state().local_start_offset();
-  const uint32_t trusted = core_.options().bucket->backup()->first_generation;
-  if (trusted == 0 || offset <= start) return next();
-  auto on_found = [this, &offset, trusted,
-                   next](const Result<std::optional<bucket::Extent>>& found) {
-    const std::optional<bucket::Extent> chunk = found.ok() ? *found : std::nullopt;
-    if (!chunk) return next.SkipRest();
-    if (chunk->id.generation >= trusted) return next();
-    offset = std::min(offset, chunk->end_offset);
-    TieredLog(core_).ReadRemote(chunk->end_offset - 1, 1, bucket::ChunkReader::kNoDeadline,
-                                next.DroppingValue());
-  };
-  TieredLog(core_).FindChunk(start, nullptr, lifetime_.Guard(std::move(on_found)));
+void LocalTrimmer::VerifyChunks(Trim& trim, const Next& next) {
+  if (trim.verified_offset >= trim.wanted_offset || trim.chunks++ == kMostChunksOfTrim)
+    return next();
+  using Found = std::optional<bucket::Extent>;
+  Steps<Found>()
+      .While(lifetime_.watch())
+      .Then([this, &trim](Found& chunk, const Next& found) {
+        TieredLog(core_).FindChunk(trim.verified_offset, nullptr, found.Into(chunk));
+      })
+      .Then([this](const Found& chunk, const Next& verified) {
+        chunk ? TieredLog(core_).Verify(*chunk, verified) : verified();
+      })
+      .RunAndAnswer([this, &trim, next](const Result<Found>& verified) {
+        const Found chunk = verified.ok() ? *verified : std::nullopt;
+        if (!chunk) return next();
+        trim.verified_offset = chunk->end_offset;
+        VerifyChunks(trim, next);
+      });
 }
 
 }  // namespace jangada::server

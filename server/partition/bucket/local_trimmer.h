@@ -1,8 +1,10 @@
 // LocalTrimmer: the leader's decision that uploaded records of a tiered topic leave the disks, by
-// local.retention.ms and local.retention.bytes. Whole chunks go. On the partition's shard.
+// local.retention.ms and local.retention.bytes. Whole chunks go, and each only after the bucket
+// has just served its footer. On the partition's shard.
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "base/busy_mark.h"
 #include "base/steps.h"
@@ -19,8 +21,15 @@ class LocalTrimmer {
   void OnRound();
 
  private:
-  /// Lowers `offset`, up to which the disks are to be trimmed, to what the bucket is known to hold.
-  void LimitToVerified(int64_t& offset, const Next& next);
+  struct Trim {
+    std::vector<storage::SparseRow> rows;
+    int64_t wanted_offset = 0;    // by the retention
+    int64_t verified_offset = 0;  // up to it the bucket has the chunks
+    int chunks = 0;               // that were verified
+  };
+
+  /// Goes on until it has come to the wanted offset, or to a chunk that it cannot read.
+  void VerifyChunks(Trim& trim, const Next& next);
 
   const PartitionCore& core_;
   const Lifetime lifetime_;

@@ -3,8 +3,10 @@
 #include <memory>
 #include <utility>
 
+#include "base/steps.h"
 #include "server/bucket/block.h"
 #include "server/bucket/bucket.h"
+#include "server/bucket/envelope.h"
 #include "server/bucket/keys.h"
 #include "storage/record_batch/blank.h"
 
@@ -77,6 +79,19 @@ void TieredLog::FindChunk(int64_t offset, bucket::ChunkReader::Predicate wanted,
   if (!log.ok()) return done(log.error());
   core_.options().bucket->reader().FindChunk(*std::move(log), offset, std::move(wanted),
                                              core_.executor(), std::move(done));
+}
+
+void TieredLog::Verify(const bucket::Extent& chunk, Callback<Status> done) const {
+  done = NotingTrouble(std::move(done));
+  const Result<bucket::RemoteLogPtr> log = Remote();
+  if (!log.ok()) return done(log.error());
+  const std::string key = bucket::ChunkKey((*log)->folder, chunk.id);
+  core_.options().bucket->store().Get(
+      {key, storage::ByteRange{chunk.footer_at, chunk.footer_bytes}}, core_.executor(),
+      [key, chunk, done = std::move(done)](const Result<Bytes>& footer) mutable {
+        if (!footer.ok()) return done(bucket::ErrorOfRead(key, footer.error()));
+        done(WithoutValue(bucket::DecodeFooter(footer->view(), chunk, key)));
+      });
 }
 
 void TieredLog::SeekTime(int64_t offset, int64_t timestamp_ms,
