@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <utility>
 
 #include "base/log.h"
 #include "server/backup/bucket_walk.h"
@@ -16,7 +17,15 @@ constexpr int64_t kLongestSweepPauseMs = 360 * kMinuteMs;
 /// After an election or a failure: leaders that change often must sweep too.
 constexpr int64_t kFirstSweepPauseMs = 10 * kMinuteMs;
 
+constexpr int64_t kLongestErasurePauseRounds = 60;
+
 }  // namespace
+
+Sweeper::Sweeper(const Context& context, ImageWriter& images)
+    : context_(context),
+      images_(images),
+      erasure_backoff_(context.bucket.config().interval_ms * 1000 / 2,
+                       kLongestErasurePauseRounds * context.bucket.config().interval_ms * 1000) {}
 
 void Sweeper::OnLeaderChanged() {
   problem_.clear();
@@ -39,9 +48,16 @@ bool Sweeper::IsErasurePending(const BackupState& backup) const {
 }
 
 void Sweeper::Poll(const BackupState& backup) {
-  const bool is_due = context_.executor.NowUs() >= sweep_at_us_;
-  if (sweeping_.is_set() || !(is_due || IsErasurePending(backup))) return;
+  if (std::exchange(erase_ms_, backup.erase_ms) != backup.erase_ms) {
+    erasure_backoff_.Reset();
+    erase_at_us_ = 0;
+  }
+  const int64_t now_us = context_.executor.NowUs();
+  const bool is_due = now_us >= sweep_at_us_;
+  const bool tries_erasure = IsErasurePending(backup) && now_us >= erase_at_us_;
+  if (sweeping_.is_set() || !(is_due || tries_erasure)) return;
   if (!context_.date.IsAgreed(context_.executor)) return;
+  if (tries_erasure) erase_at_us_ = now_us + erasure_backoff_.NextUs();
   Steps<Sweep>({backup, is_due})
       .Then(std::bind_front(&Sweeper::FindNewest, this))
       .Then(std::bind_front(&Sweeper::FindOldestKept, this))

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/busy_mark.h"
 #include "base/steps.h"
 #include "jangada/v1/backup.pb.h"
@@ -16,7 +17,7 @@ namespace jangada::server::backup {
 
 class Sweeper {
  public:
-  Sweeper(const Context& context, ImageWriter& images) : context_(context), images_(images) {}
+  Sweeper(const Context& context, ImageWriter& images);
 
   void OnLeaderChanged();
   /// The clocks were corrected. The next sweep waits until every node has written a tail since.
@@ -54,6 +55,10 @@ class Sweeper {
 
   BusyMark sweeping_;
   int64_t sweep_at_us_ = 0;
+  // An erasure may wait long for a partition, and each try reads the head of every tail.
+  Backoff erasure_backoff_;
+  int64_t erase_ms_ = 0;  // the request that is tried
+  int64_t erase_at_us_ = 0;
   std::string problem_;
   v1::Verification last_sweep_;
 };

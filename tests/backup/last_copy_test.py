@@ -92,6 +92,26 @@ class LastCopyTest(BucketCase):
         self.bucket.write(lost, contents)
         await_tiered(cluster, "events")
 
+    def test_an_erasure_that_waits_reads_the_tails_less_and_less_often(self):
+        cluster, _ = self.start_with_records()
+        producer = Producer({"bootstrap.servers": f"127.0.0.1:{cluster.port('kafka')}", "transactional.id": "open",
+                             "transaction.timeout.ms": 600_000})
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        producer.produce("payments", b"holds the erasure up")
+        producer.flush(PATIENCE)
+        self.assertNotEqual(cluster.attempt("bucket", "erase", seconds=1).returncode, 0)
+
+        def await_rounds(count):
+            least = len(self.keys("tails")) + count
+            wait_until(lambda: len(self.keys("tails")) >= least, PATIENCE, f"{count} rounds", 0.1)
+        await_rounds(10)
+        before = self.bucket.counts()["get"]
+        await_rounds(20)
+        self.assertLess(self.bucket.counts()["get"] - before, 10 * len(self.keys("tails")))  # a try reads each twice
+        producer.abort_transaction(PATIENCE)
+        cluster.do("bucket", "erase")
+
 
 if __name__ == "__main__":
     unittest.main()
