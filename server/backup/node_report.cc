@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/troubles.h"
+#include "server/backup/point_builder.h"
 #include "server/partition/bucket/bucket_leader.h"
 
 namespace jangada::server::backup {
@@ -23,6 +24,25 @@ constexpr troubles::Trouble kReadOnly{
     .what = "a backup that its cluster does not own",
     .impact = "nothing is uploaded, and the owner may delete records that only the bucket holds",
     .next = "stop this cluster, or run `jangada bucket take-over`"};
+
+constexpr troubles::Trouble kPartial{
+    .kind = "backup_partial",
+    .severity = troubles::Severity::kNotice,
+    .what = "topics that are left out of the backup",
+    .impact = "a restore brings none of their records that are on the disks",
+    .next = "if that is not intended, remove their setting remote.log.copy.disable"};
+
+/// One node speaks for the cluster.
+void NoteTopicsLeftOut(const Context& context) {
+  if (!context.leads_controller()) return troubles::End(kPartial);
+  const ClusterMetadataPtr metadata = context.metadata.Get();
+  int64_t count = 0;
+  for (const auto& topic : metadata->StoredTopics()) {
+    if (!topic->deleted_at_ms && !IsUploaded(*topic)) ++count;
+  }
+  count == 0 ? troubles::End(kPartial)
+             : troubles::Note(kPartial, std::to_string(count) + " of them");
+}
 
 void AddPartition(Partition& partition, const BucketLeader& leader, v1::NodeBackup* report) {
   const PartitionState& state = partition.core().state();
@@ -119,6 +139,7 @@ void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report,
                                                           : "another cluster has taken it over");
   }
   troubles::End(kReadOnly);
+  NoteTopicsLeftOut(context);
   if (report.last_sweep().fault_count() > 0) {
     bucket::NoteTrouble(
         {ErrorCode::kDataCorrupt,

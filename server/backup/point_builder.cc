@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/backup/offset_notes.h"
+#include "server/cluster/topic_config.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -27,6 +28,12 @@ RestorePoint::Fault UndecodableState(const PointQuery& query, const std::string&
 }
 
 }  // namespace
+
+bool IsUploaded(const TopicInfo& topic) {
+  if (!topic.configs.contains("remote.log.copy.disable")) return true;
+  const Result<TopicConfig> config = ParseTopicConfig(ValidOverrides(topic.configs));
+  return !config.ok() || config->uploads;
+}
 
 void FindUndecodableStates(RestorePoint* point) {
   const bool has_queues = std::ranges::all_of(point->partitions, [](const auto& partition) {
@@ -60,8 +67,10 @@ void PointBuilder::Notes::AddPiece(const TailDirectory::Piece& piece, int64_t da
 
 PointBuilder::PointBuilder(RestorePoint* point) : point_(*point) {
   for (const auto& topic : point_.image.StoredTopics()) {
+    const bool is_uploaded = IsUploaded(*topic);
     for (const PartitionInfo& partition : topic->partitions) {
-      groups_[partition.group].is_partition = topic->kind == TopicKind::kRecords;
+      groups_[partition.group] = {.is_partition = topic->kind == TopicKind::kRecords,
+                                  .is_uploaded = is_uploaded};
     }
   }
   open_ = static_cast<size_t>(
@@ -129,7 +138,7 @@ void PointBuilder::DropReplacedLeaders(const std::vector<Claim>& claims, int64_t
     }
     if (!IsOpen(group)) ++open_;
     if (drops_all) {
-      group = {.is_partition = group.is_partition};
+      group = {.is_partition = group.is_partition, .is_uploaded = group.is_uploaded};
       later_offsets_.erase(claim.group);
     }
     group.position = {};
@@ -281,7 +290,7 @@ void PointBuilder::Finish() {
   point_.repeats_from_ms = positions_ms_;
   for (const auto& [id, group] : groups_) {
     point_.repeats_from_ms = std::min(point_.repeats_from_ms, group.position.date_ms);
-    if (group.is_partition && group.complete_ms > 0) {
+    if (group.is_partition && group.is_uploaded && group.complete_ms > 0) {
       complete_ms = std::min(complete_ms, group.complete_ms);
     }
     if (!wants_all_) continue;

@@ -60,9 +60,10 @@ class PointBuilder {
   };
   struct Group {
     bool is_partition = true;
-    uint64_t term = 0;       // the chosen one; until is_chosen, the newest
-    int64_t term_ms = 0;     // the date of the tail that gave it
-    bool is_chosen = false;  // or the group did not exist yet
+    bool is_uploaded = true;  // else no date of positions would bring its records back
+    uint64_t term = 0;        // the chosen one; until is_chosen, the newest
+    int64_t term_ms = 0;      // the date of the tail that gave it
+    bool is_chosen = false;   // or the group did not exist yet
     int64_t complete_ms = 0;
     std::map<uint64_t, Notes> notes = {};
     Position position = {};
@@ -93,6 +94,9 @@ class PointBuilder {
   int64_t oldest_ms_ = 0;
   std::set<std::pair<NodeId, int64_t>> expected_;  // tails that a later one names as its previous
 };
+
+/// Whether the topic's settings let its records into the backup.
+bool IsUploaded(const TopicInfo& topic);
 
 /// Adds a fault to the point if it has queues or offsets that cannot be decoded. So a plan names
 /// them, and a restore goes on without them only with --skip-damaged.

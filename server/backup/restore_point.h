@@ -65,7 +65,7 @@ struct RestorePoint {
   std::vector<Fault> damaged_copies = {};  // of that image; they cost a restore nothing
 
   int64_t newest_ms = 0;    // of the tails; 0: there is none
-  int64_t complete_ms = 0;  // of all partitions that have ever been
+  int64_t complete_ms = 0;  // of all uploaded partitions that have ever been
   int64_t positions_ms = 0;
   int64_t repeats_from_ms = 0;  // the oldest tail that gives a group's positions
   int64_t floor_ms = 0;         // no older tail is needed

@@ -112,6 +112,12 @@ class LastCopyTest(BucketCase):
         producer.abort_transaction(PATIENCE)
         cluster.do("bucket", "erase")
 
+    def test_status_names_topics_that_are_left_out(self):
+        cluster, _ = self.start_with_records()
+        self.assertNotIn("left out", cluster.run("status", check=False))
+        cluster.do("topic", "alter", "payments", "--set", "remote.log.copy.disable=true")
+        wait_until(lambda: "left out of the backup" in cluster.run("status", check=False), PATIENCE, "a notice", 0.2)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -158,6 +158,28 @@ TEST_F(PointOfTails, StateThatCannotBeDecodedIsAFaultOfThePoint) {
   EXPECT_THAT(plan.warnings(), Contains(HasSubstr("a group's offsets that cannot be decoded")));
 }
 
+TEST_F(PointOfTails, ATopicThatIsNotUploadedHoldsNoPositionsBack) {
+  for (const bool is_uploaded : {true, false}) {
+    RestorePoint point{.query = {.backup = {}, .until_ms = INT64_MAX}};
+    for (const uint64_t group : {kGroup, kGroup + 1}) {
+      auto topic = std::make_shared<TopicInfo>();
+      topic->name = std::to_string(group);
+      topic->id = Uuid::Parse("00000000-0000-0000-0000-00000000000" + topic->name).value_or(Uuid());
+      topic->partitions.emplace_back().group = GroupId(group);
+      if (group != kGroup && !is_uploaded) topic->configs["remote.log.copy.disable"] = "true";
+      point.image.PutTopic(topic);
+    }
+    TailDirectory directory;
+    directory.set_next_group(kGroup + 2);
+    WriteClaims({{GroupId(kGroup), 1, 100'000}, {GroupId(kGroup + 1), 1, 40'000}}, 100'000,
+                &directory);
+    PointBuilder builder(&point);
+    builder.Add({{100'000, NodeId(1), 1}, 1}, directory);
+    builder.Finish();
+    EXPECT_EQ(point.complete_ms, is_uploaded ? 40'000 : 100'000);
+  }
+}
+
 TEST_F(PointOfTails, APartitionThatIsUploadedAgainLacksNoTail) {
   const PartitionPoint& partition = Build(
       {{.date_ms = 100'000, .term = 1, .piece = {}, .is_complete = false}, {99'000, 1, {20, 30}}});
