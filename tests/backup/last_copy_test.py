@@ -4,11 +4,12 @@ import json
 import unittest
 import warnings
 
-from confluent_kafka import KafkaError, Producer
+from confluent_kafka import KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from tests.backup.case import BucketCase, await_tiered, consume, listed_offset, produce, values
-from tests.backup.raw_kafka import EARLIEST_LOCAL
+from tests.backup.raw_kafka import EARLIEST_LOCAL, LATEST
+from tests.backup.stock_clients import Reader
 from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_upload, tiered
 from tests.fixture.local_cluster import wait_until
 
@@ -117,6 +118,28 @@ class LastCopyTest(BucketCase):
         self.assertNotIn("left out", cluster.run("status", check=False))
         cluster.do("topic", "alter", "payments", "--set", "remote.log.copy.disable=true")
         wait_until(lambda: "left out of the backup" in cluster.run("status", check=False), PATIENCE, "a notice", 0.2)
+
+    def test_a_restored_log_whose_last_entry_was_a_marker_ends_in_one(self):
+        cluster = self.start("object_storage.chunk_age_ms=200")
+        cluster.create("changes", "cleanup.policy=compact")
+        producer = Producer({"bootstrap.servers": f"127.0.0.1:{cluster.port('kafka')}", "transactional.id": "t"})
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        producer.produce("changes", b"value", b"key")
+        producer.commit_transaction(PATIENCE)
+        wait_until(lambda: listed_offset(cluster, "changes", LATEST) == 2, PATIENCE, "the marker", 0.1)
+        await_chunks(cluster.json)
+
+        restored = self.start()
+        restored.plan()
+        restored.apply("--rehearse")
+        with Reader(restored, "changes") as reader:
+            self.assertEqual(reader.read(1), ["value"])
+
+            def position():
+                self.assertIsNone(reader.consumer.poll(0.1))
+                return reader.consumer.position([TopicPartition("changes", 0)])[0].offset
+            wait_until(lambda: position() == 2, PATIENCE, "the reader to reach the end")
 
 
 if __name__ == "__main__":
