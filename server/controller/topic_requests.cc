@@ -133,7 +133,10 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
     replication_factor = WantedReplicasOf(metadata());
     placed_replicas = DefaultReplicasOf(metadata());
   }
-  TRY(context_.host.ValidateTopicConfigs(request.configs, replication_factor));
+  const Status valid = context_.host.ValidateTopicConfigs(request.configs, replication_factor);
+  // A new cluster may be raising its feature level just now, and then takes the settings.
+  if (!valid.ok()) TRY(CheckNotFinalizing(kNewestFeatureLevel));
+  TRY(valid);
   TRY(CheckSettingsAgree({}, {request.configs.begin(), request.configs.end()}));
   record::CreateTopic body;
   body.name = request.name;

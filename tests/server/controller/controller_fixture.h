@@ -5,6 +5,7 @@
 
 #include "fakes.h"
 #include "gtest/gtest.h"
+#include "server/cluster/topic_config.h"
 #include "server/controller/controller.h"
 
 namespace jangada::server {
@@ -133,6 +134,8 @@ class TestNode final : public ControllerHost {
                               int32_t replication_factor) const override {
     validated_factor = replication_factor;
     for (const auto& [key, value] : configs) {
+      if (key == "remote.storage.enable")
+        return CheckClusterKnowsConfigs(configs, metadata->feature_level);
       if (key != "retention.ms") return Error{ErrorCode::kInvalidArgument, "no config " + key};
     }
     return {};

@@ -97,6 +97,22 @@ TEST_F(ControllerUpgradeTest, WaitsForAnOperatorWhereThatIsConfigured) {
   EXPECT_TRUE(Finalize(3).ok());
 }
 
+TEST_F(ControllerUpgradeTest, TheFirstTopicOfANewClusterMayNeedTheLevelThatIsBeingRaised) {
+  BootThree();
+  for (const int id : {1, 2, 3}) Upgrade(id);
+  for (const int id : {2, 3}) {
+    NodeStatus status;
+    status.from = NodeId(id);
+    status.condition.feature_level = kNewestFeatureLevel;
+    node(1).liveness.OnStatus(status, executor_.NowUs());
+  }
+  ASSERT_EQ(LevelAt(1), 1u);
+  server::CreateTopic tiered = Topic("t", 1, 3);
+  tiered.configs["remote.storage.enable"] = "true";
+  const Result<Uuid> created = CreateTopic(1, tiered);
+  EXPECT_TRUE(created.ok()) << created.error();
+}
+
 TEST_F(ControllerUpgradeTest, AClusterWithoutTopicsNeedsNoWayBack) {
   finalize_upgrade_after_us_ = -1;
   BootThree();
