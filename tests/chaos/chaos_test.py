@@ -73,7 +73,8 @@ class PartsTest(unittest.TestCase):
     def test_objects_that_no_restore_needs_are_found_by_their_keys(self):
         def dated(kind, date_ms):
             return f"id/000000/{kind}/{bucket_check.LAST_DATE_MS - date_ms}-1-80"
-        needed = ["id/owners/000000", "id/chunks/live/0/0-1-1-5", dated("images", 7), dated("tails", 15)]
+        needed = ["id/owners/000000", "id/chunks/live/0/0-1-1-5", dated("images", 7), dated("tails", 15),
+                  dated("images", 7).replace("-1-80", "-0-80")]
         left = ["id/probe-1", "id/chunks/purged/0/0-1-1-5", dated("images", 6), dated("tails", 9), dated("tails", 21)]
         self.assertCountEqual(bucket_check.leftovers(needed + left, {"live"}, quiet_ms=10, now=20), left)
 
