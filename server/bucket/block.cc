@@ -19,13 +19,16 @@ std::optional<std::vector<raft::Entry>> DecodeBlock(const Bytes& block, uint32_t
   std::vector<raft::Entry> entries;
   ByteReader in(block.view());
   while (!in.AtEnd()) {
+    const int64_t base_offset = in.Varint();
+    const int64_t count = in.Varint();
+    if (count <= 0 || count > INT32_MAX || base_offset > INT64_MAX - count) return std::nullopt;
     raft::Entry entry{.type = raft::EntryType::kRecords,
-                      .base_offset = in.Varint(),
-                      .record_count = static_cast<int32_t>(in.Varint())};
+                      .base_offset = base_offset,
+                      .record_count = static_cast<int32_t>(count)};
     entry.term = in.UnsignedVarint();
     const std::string_view batch = in.Sized();
     const int64_t first = entries.empty() ? 0 : EndOf(entries.back());
-    if (!in.ok() || entry.record_count <= 0 || entry.base_offset < first) return std::nullopt;
+    if (!in.ok() || base_offset < first) return std::nullopt;
     entry.payload = block.Slice(static_cast<size_t>(batch.data() - block.data()), batch.size());
     entries.push_back(std::move(entry));
   }

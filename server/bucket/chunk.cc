@@ -46,7 +46,8 @@ Result<Footer> DecodeFooter(std::string_view bytes, const Extent& extent, const 
   Footer footer;
   int64_t position = 0;
   for (const v1::bucket::Footer::Block& block : in.blocks()) {
-    if (block.bytes() <= 0 || block.bytes() > extent.footer_at) return DamagedObject(key);
+    if (block.bytes() <= 0 || block.bytes() > extent.footer_at - position)
+      return DamagedObject(key);
     footer.blocks.push_back(
         {position, block.bytes(), block.crc(), block.end_offset(), block.max_timestamp_ms()});
     position += block.bytes();

@@ -53,7 +53,7 @@ std::string OwnerKey(const Uuid& backup, uint32_t generation) {
 
 std::optional<uint32_t> ParseOwnerKey(std::string_view key) {
   const std::vector<int64_t> numbers = NumbersIn(PopName(&key));
-  if (numbers.size() != 1) return std::nullopt;
+  if (numbers.size() != 1 || numbers[0] > UINT32_MAX) return std::nullopt;
   return static_cast<uint32_t>(numbers[0]);
 }
 
@@ -81,6 +81,7 @@ std::string DatedKey::In(const std::string& folder) const {
 std::optional<DatedKey> DatedKey::Parse(std::string_view key) {
   const std::vector<int64_t> numbers = NumbersIn(PopName(&key));
   if (numbers.size() != 3 || numbers[2] == 0) return std::nullopt;
+  if (numbers[0] > kLastDateMs || numbers[1] > INT32_MAX) return std::nullopt;
   return DatedKey{.date_ms = kLastDateMs - numbers[0],
                   .node = NodeId(static_cast<int32_t>(numbers[1])),
                   .head_bytes = numbers[2]};
@@ -102,6 +103,7 @@ std::optional<ParsedChunkKey> ParseChunkKey(std::string_view key) {
   const std::vector<int64_t> partition = NumbersIn(PopName(&key));
   const std::optional<Uuid> topic = Uuid::Parse(PopName(&key));
   if (name.size() != 4 || partition.size() != 1 || !topic) return std::nullopt;
+  if (name[0] > UINT32_MAX || partition[0] > INT32_MAX) return std::nullopt;
   return ParsedChunkKey{.topic = *topic,
                         .partition = static_cast<int32_t>(partition[0]),
                         .id = {.generation = static_cast<uint32_t>(name[0]),

@@ -76,6 +76,15 @@ TEST(BucketKeys, AreReadBackAndOthersAreNot) {
   EXPECT_FALSE(DatedKey::Parse("x/98299999999999-3-0"));
 }
 
+TEST(BucketKeys, ANumberThatIsTooLargeIsNotCutToAnother) {
+  const Uuid id = Uuid::Parse(kBackupName).value_or(Uuid());
+  EXPECT_FALSE(ParseOwnerKey("owners/4294967297"));
+  EXPECT_FALSE(DatedKey::Parse("x/100000000000000-3-77"));
+  EXPECT_FALSE(DatedKey::Parse("x/98299999999999-4294967299-77"));
+  EXPECT_FALSE(ParseChunkKey(PartitionFolder(id, id, 4) + "4294967297-7-9-1"));
+  EXPECT_FALSE(ParseChunkKey(ChunksFolder(id) + kBackupName + "/4294967300/1-7-9-1"));
+}
+
 TEST(BucketKeys, AListingFromADateBeginsWithTheNewestUpToIt) {
   const auto key = [](int64_t date_ms) { return DatedKey{date_ms, NodeId(1), 1}.In("f/"); };
   EXPECT_LT(key(kSomeDateMs + 1), KeyBefore("f/", kSomeDateMs));
@@ -122,6 +131,21 @@ TEST(BucketFormats, EveryFlippedBitOfAChunkIsFound) {
                              : DecodeBlock(Bytes(bytes), footer.blocks[part].crc).has_value());
     }
   }
+}
+
+TEST(BucketFormats, ABlockWhoseOffsetsOverflowIsDamaged) {
+  std::string block;
+  AppendToBlock(EntryAt(INT64_MAX - 1, 2, "one"), &block);
+  EXPECT_FALSE(DecodeBlock(Bytes(block), Crc32c(block)));
+}
+
+TEST(BucketFormats, AFooterWhoseSizesAddUpOnlyByOverflowIsDamaged) {
+  v1::bucket::Footer footer;
+  for (const int64_t bytes : {INT64_MAX, INT64_MAX, INT64_MAX, int64_t{2}}) {
+    footer.add_blocks()->set_bytes(bytes);
+  }
+  const Bytes sealed = Seal(footer.SerializeAsString());
+  EXPECT_FALSE(DecodeFooter(sealed.view(), {.footer_at = INT64_MAX}, "k").ok());
 }
 
 TEST(BucketFormats, ATailKeepsItsBytes) {
