@@ -52,7 +52,7 @@ case "$preset" in
     ((${#targets[@]})) || targets=(jangada_tsan)
     ;;
   fuzz)
-    options+=(-DJANGADA_FUZZ=ON -DCMAKE_CXX_COMPILER=clang++)
+    options+=(-DJANGADA_FUZZ=ON -DCMAKE_CXX_COMPILER=clang++-19)  # Debian 12's default, clang 14, cannot compile std::ranges::subrange
     ((${#targets[@]})) || targets=(fuzzers)
     ;;
   coverage)

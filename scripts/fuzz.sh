@@ -16,7 +16,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 readonly BUILD="$ROOT/build/fuzz"
 readonly RSS_LIMIT_MB=1024 LONGEST_SECONDS=60 LARGEST_INPUT=65536
-mapfile -t TARGETS < <(sed -nE 's/^fuzz_target\(([a-z_]+) .*/\1/p' "$ROOT/tests/fuzz/CMakeLists.txt")
+mapfile -t TARGETS < <(sed -nE 's/^fuzz_target\(([a-z0-9_]+) .*/\1/p' "$ROOT/tests/fuzz/CMakeLists.txt")
 
 target="" minutes=1 replay=""
 while (($#)); do
@@ -46,7 +46,7 @@ fi
 export ASAN_OPTIONS="${ASAN_OPTIONS:-detect_leaks=1}"
 export UBSAN_OPTIONS="${UBSAN_OPTIONS:-print_stacktrace=1}"
 # Protobuf makes room for a text as long as it is said to be, up to 50 MB, and touches of it only what comes.
-malloc_limit_mb() { [[ "$1" == controller_records ]] && echo 48 || echo 16; }
+malloc_limit_mb() { [[ "$1" == controller_records || "$1" == bucket_objects ]] && echo 48 || echo 16; }
 limits=(-rss_limit_mb=$RSS_LIMIT_MB -timeout=$LONGEST_SECONDS -max_len=$LARGEST_INPUT)
 
 if [[ -n "$replay" ]]; then

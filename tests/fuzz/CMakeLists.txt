@@ -9,14 +9,28 @@ if(JANGADA_FUZZ)
       ${CMAKE_SOURCE_DIR}/storage/segments/frame.cc ${CMAKE_SOURCE_DIR}/storage/segments/frame_replay.cc
       ${CMAKE_SOURCE_DIR}/storage/segments/frame_mending.cc
       ${CMAKE_SOURCE_DIR}/storage/segments/frame_writer.cc
-      ${sources}/replication/checkpoint_state.cc ${sources}/replication/message_check.cc ${sources}/partition/partition_state.cc
-      ${sources}/partition/producers.cc ${sources}/replication/batched_heartbeats.cc
-      ${sources}/partition/open_transactions.cc ${CMAKE_SOURCE_DIR}/storage/markers.cc
-    PUBLIC jangada_raft jangada_record_batch PRIVATE jangada_log)
+      ${sources}/replication/checkpoint_state.cc ${sources}/replication/message_check.cc
+      ${sources}/replication/batched_heartbeats.cc ${CMAKE_SOURCE_DIR}/storage/markers.cc
+    PUBLIC fuzzed_partition jangada_raft jangada_record_batch PRIVATE jangada_log)
+  jangada_library(fuzzed_partition
+    SOURCES ${sources}/partition/partition_state.cc ${sources}/partition/producers.cc ${sources}/partition/open_transactions.cc
+      ${sources}/partition/compaction_state.cc ${sources}/partition/queues/queue_states.cc ${sources}/bucket/bucket_state.cc
+      ${sources}/replication/placeholders.cc
+    PUBLIC fuzzed_bucket jangada_raft jangada_record_batch)
+  jangada_library(fuzzed_bucket
+    SOURCES ${sources}/bucket/block.cc ${sources}/bucket/chunk.cc ${sources}/bucket/chunk_index.cc ${sources}/bucket/envelope.cc
+      ${sources}/bucket/keys.cc ${sources}/backup/tail.cc
+    PUBLIC jangada_base jangada_bucket_objects)
+  jangada_library(fuzzed_tokens
+    SOURCES ${sources}/console/sign_in/tokens.cc ${CMAKE_SOURCE_DIR}/client/tokens/token_lifetime.cc
+    PUBLIC jangada_oauth PRIVATE nlohmann_json::nlohmann_json)
   jangada_library(fuzzed_controller
     SOURCES ${sources}/controller/apply_record.cc ${sources}/controller/bootstrap.cc ${sources}/controller/records.cc ${sources}/controller/requests.cc
       ${sources}/controller/liveness.cc ${sources}/controller/records_envelope.cc ${sources}/controller/security_records.cc
       ${sources}/controller/quota_records.cc
+      ${sources}/controller/queue_changes.cc ${sources}/controller/queue_records.cc
+      ${sources}/controller/backup_changes.cc ${sources}/controller/backup_records.cc
+      ${sources}/controller/lost_disk.cc ${sources}/controller/placement.cc ${sources}/controller/restored_cluster.cc
       ${sources}/controller/upgrade.cc
       ${sources}/broker/partition_calls.cc
     PUBLIC jangada_raft jangada_cluster jangada_quotas jangada_security_state PRIVATE jangada_controller_records)
@@ -31,6 +45,12 @@ else()
   target_link_libraries(fuzz_replay_main PRIVATE jangada_options)
   add_library(fuzzed_states INTERFACE)
   target_link_libraries(fuzzed_states INTERFACE jangada_partition jangada_storage jangada_record_batch)
+  add_library(fuzzed_partition INTERFACE)
+  target_link_libraries(fuzzed_partition INTERFACE jangada_partition)
+  add_library(fuzzed_bucket INTERFACE)
+  target_link_libraries(fuzzed_bucket INTERFACE jangada_backup jangada_bucket)
+  add_library(fuzzed_tokens INTERFACE)
+  target_link_libraries(fuzzed_tokens INTERFACE jangada_console_sessions jangada_client)
   add_library(fuzzed_controller INTERFACE)
   target_link_libraries(fuzzed_controller INTERFACE jangada_controller jangada_broker)
   add_library(fuzzed_groups INTERFACE)
@@ -77,6 +97,12 @@ fuzz_target(config LIBS jangada_config DEFINITIONS JANGADA_YAML="${CMAKE_SOURCE_
 fuzz_target(kafka_frame SOURCES instant_broker.cc LIBS jangada_kafka_protocol jangada_record_batch
             DEFINITIONS KAFKA_GOLDEN="${CMAKE_SOURCE_DIR}/tests/server/kafka/golden")
 fuzz_target(kafka_stream SOURCES instant_broker.cc LIBS jangada_kafka_protocol jangada_record_batch)
+fuzz_target(share_requests SOURCES instant_broker.cc LIBS jangada_kafka_protocol jangada_record_batch)
+fuzz_target(provider_tokens LIBS fuzzed_tokens jangada_oidc PkgConfig::CJOSE)
+fuzz_target(provider_documents LIBS jangada_oauth jangada_oidc)
+fuzz_target(s3_answers LIBS jangada_s3)
+fuzz_target(bucket_objects LIBS fuzzed_bucket)
+fuzz_target(partition_commands LIBS fuzzed_partition)
 
 if(NOT JANGADA_FUZZ)
   jangada_test(declared_sizes_test

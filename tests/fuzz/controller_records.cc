@@ -1,6 +1,6 @@
 // What controllers write and ask: the records of group 0 and what they make of the cluster's
-// metadata, the metadata in checkpoints, and the requests of other nodes with their answers; what
-// nodes ask each other before there is a cluster, and about partitions.
+// metadata, the metadata in checkpoints and in a backup's images, and the requests of other nodes
+// with their answers; what nodes ask each other before there is a cluster, and about partitions.
 #include <google/protobuf/stubs/logging.h>
 
 #include "base/check.h"
@@ -69,33 +69,37 @@ std::vector<record::Body> Story() {
   const server::security::UserChange user{
       .name = "alice", .set = {{.salt = "s", .stored_key = key, .server_key = key}}};
   const server::security::Acl acl{.resource_name = "t", .principal = "User:alice", .host = "::1"};
-  return {record::FoundCluster{IdOf(7), seed_nodes},
-          record::RegisterNode{node},
-          record::AdmitNode{NodeId(4)},
-          create,
-          record::AddPartitions{"t", IdOf(9), 2, {Nodes({3, 1})}},
-          record::AlterTopicConfigs{"t", IdOf(9), {{"retention.ms", std::nullopt}}},
-          record::ChangeReplicas{{{GroupId(1), 1, Nodes({2, 3})}}},
-          record::SettleReplicas{GroupId(1), 2},
-          record::AllotProducerIds{1000},
-          record::RemoveNode{NodeId(4)},
-          record::ForgetNode{NodeId(4)},
-          record::DeleteTopic{"t", IdOf(9)},
-          record::SetFeatureLevel{server::kNewestFeatureLevel},
-          record::CreateTopic{.name = "u",
-                              .id = IdOf(10),
-                              .assignment = {Nodes({1})},
-                              .configs = {{"cleanup.policy", "compact"}}},
-          record::StartCompaction{"u", IdOf(10)},
-          record::RestoreCluster{IdOf(11)},
-          record::TrashTopic{"u", IdOf(10), 1},
-          record::UndeleteTopic{IdOf(10), "v"},
-          record::TrashTopic{"v", IdOf(10), 2},
-          record::AlterClusterConfigs{{{"log.level", "warn"}}},
-          record::AlterUser{user, key},
-          record::AlterAcls{{acl}, {acl}},
-          record::AlterQuotas{{{.entity = {"alice", ""}, .produce = 1000, .fetch = 0}}},
-          record::PurgeTopics{{IdOf(10)}}};
+  return {
+      record::FoundCluster{IdOf(7), seed_nodes},
+      record::RegisterNode{node},
+      record::AdmitNode{NodeId(4)},
+      create,
+      record::AddPartitions{"t", IdOf(9), 2, {Nodes({3, 1})}},
+      record::AlterTopicConfigs{"t", IdOf(9), {{"retention.ms", std::nullopt}}},
+      record::ChangeReplicas{{{GroupId(1), 1, Nodes({2, 3})}}},
+      record::SettleReplicas{GroupId(1), 2},
+      record::AllotProducerIds{1000},
+      record::RemoveNode{NodeId(4)},
+      record::ForgetNode{NodeId(4)},
+      record::DeleteTopic{"t", IdOf(9)},
+      record::SetFeatureLevel{server::kNewestFeatureLevel},
+      record::CreateTopic{.name = "u",
+                          .id = IdOf(10),
+                          .assignment = {Nodes({1})},
+                          .configs = {{"cleanup.policy", "compact"}}},
+      record::StartCompaction{"u", IdOf(10)},
+      record::RestoreCluster{IdOf(11)},
+      record::TrashTopic{"u", IdOf(10), 1},
+      record::UndeleteTopic{IdOf(10), "v"},
+      record::TrashTopic{"v", IdOf(10), 2},
+      record::AlterClusterConfigs{{{"log.level", "warn"}}},
+      record::AlterUser{user, key},
+      record::AlterAcls{{acl}, {acl}},
+      record::AlterQuotas{{{.entity = {"alice", ""}, .produce = 1000, .fetch = 0}}},
+      record::CreateTopic{.name = "jobs", .id = IdOf(12), .assignment = {Nodes({1})}},
+      record::AlterQueue{{.name = "q", .topics = {"jobs"}}},
+      record::ChangeBackup{{.kind = server::BackupChange::Kind::kBegin, .state = {.id = IdOf(11)}}},
+      record::PurgeTopics{{IdOf(10)}}};
 }
 
 const ClusterMetadata& SomeMetadata() {

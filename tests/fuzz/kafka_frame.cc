@@ -12,6 +12,7 @@
 #include "server/kafka/protocol/frames.h"
 #include "tests/fuzz/instant_security.h"
 #include "tests/fuzz/kafka_desk.h"
+#include "tests/fuzz/kafka_frames.h"
 #include "tests/fuzz/target.h"
 
 namespace jangada::fuzz {
@@ -20,21 +21,6 @@ namespace {
 using server::kafka::Api;
 using server::kafka::Apis;
 using server::kafka::Writer;
-
-std::string Join(const std::vector<Bytes>& parts) {
-  std::string all;
-  for (const Bytes& part : parts) all += part.view();
-  return all;
-}
-
-/// A request's head, and all that follows it.
-std::string FrameOf(const Api& api, int16_t version, std::string_view body) {
-  Writer writer;
-  writer.WriteMessage(server::kafka::RequestHeader{
-      .key = api.key, .version = version, .correlation_id = 7, .client_id = "fuzz"});
-  if (version >= api.flexible_since) writer.NoTags();
-  return Join(writer.Finish()).substr(sizeof(int32_t)).append(body);
-}
 
 /// The choices that lead to `key` and `version`; nullopt: not served.
 std::optional<std::string> Choices(int16_t key, int16_t version) {
@@ -85,7 +71,7 @@ void AddProduce(std::vector<std::string>* seeds) {
     Writer writer;
     writer.SetVersion(version, version >= ProduceRequest::kFlexibleSince);
     writer.WriteMessage(request);
-    const std::string body = Join(writer.Finish()).substr(sizeof(int32_t));
+    const std::string body = BytesOf(writer);
     seeds->push_back(*Choices(ProduceRequest::kKey, version) + body);
   }
 }
@@ -95,7 +81,7 @@ std::string SeedOf(const Request& request) {
   Writer writer;
   writer.SetVersion(0, Request::kFlexibleSince == 0);
   writer.WriteMessage(request);
-  return *Choices(Request::kKey, 0) + Join(writer.Finish()).substr(sizeof(int32_t));
+  return *Choices(Request::kKey, 0) + BytesOf(writer);
 }
 
 /// Valid ACLs and credentials, which the golden requests are not.
@@ -137,7 +123,7 @@ void RunAs(const char* user, std::string_view bytes) {
   {
     const auto reply = desk.Ask(Bytes(FrameOf(api, version, input.Rest())));
     if (!reply.frame.empty()) {
-      CHECK_EQ(LoadBig<int32_t>(reply.frame.front().data() + sizeof(int32_t)), 7);
+      CHECK_EQ(LoadBig<int32_t>(reply.frame.front().data() + sizeof(int32_t)), kCorrelationId);
     }
   }
   desk.CheckNothingHeld();
