@@ -134,12 +134,12 @@ function(jangada_library name)
   endif()
 endfunction()
 
-# jangada_test(NAME SOURCES... LIBS libs... [TIMEOUT s] [LABELS ...]): one gtest executable, one ctest entry.
+# jangada_test(NAME SOURCES... LIBS libs... [TIMEOUT s] [LABELS ...] [LAUNCHER program]): one gtest executable, one ctest entry.
 # No SKIP_REGULAR_EXPRESSION: with it ctest counts a program that skipped one test as skipped even when
 # another of its tests failed. scripts/lib/test_report.py finds the skips in GoogleTest's own report.
 # Here and in jangada_python_test the timeout is also the test's COST, so that ctest starts the long tests first.
 function(jangada_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;PRECOMPILED" "SOURCES;LIBS;LABELS;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;PRECOMPILED;LAUNCHER" "SOURCES;LIBS;LABELS;ENVIRONMENT" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
   endif()
@@ -149,7 +149,7 @@ function(jangada_test name)
     set(ARG_PRECOMPILED jangada_test_headers)
   endif()
   target_precompile_headers(${name} REUSE_FROM ${ARG_PRECOMPILED})
-  add_test(NAME ${name} COMMAND ${name})
+  add_test(NAME ${name} COMMAND ${ARG_LAUNCHER} $<TARGET_FILE:${name}>)
   math(EXPR timeout "${ARG_TIMEOUT} * ${JANGADA_TIMEOUT_FACTOR}")
   set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} COST ${ARG_TIMEOUT})
   set_property(GLOBAL APPEND PROPERTY JANGADA_TESTS ${name})

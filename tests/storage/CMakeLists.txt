@@ -18,7 +18,9 @@ jangada_test(rocks_damage_test SOURCES rocks/damage_test.cc rocks/synced_mark_te
 jangada_test(rocks_table_rebuild_test SOURCES rocks/damaged_block_test.cc rocks/table_rebuild_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
 jangada_test(parity_test SOURCES disk/parity_file_test.cc rocks/database_parity_test.cc rocks/frame_mending_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(rocks_version_check_test SOURCES rocks/version_check_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
-jangada_test(rocks_crash_test SOURCES rocks/crash_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
+set(rocks_crash_launcher ${CMAKE_CURRENT_SOURCE_DIR}/with_own_mounts.sh)
+jangada_test(rocks_crash_test SOURCES rocks/crash_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300
+  LAUNCHER ${rocks_crash_launcher})
 jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_mem_log_store jangada_record_batch)
 jangada_test(rocks_log_store_test SOURCES rocks/rocks_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(read_errors_test SOURCES rocks/read_errors_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
@@ -35,7 +37,8 @@ target_compile_definitions(s3_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DI
 
 # Once more in format 1, which a cluster writes until its upgrade is finalized.
 foreach(test log_store_contract rocks_crash rocks_damage rocks_version_check read_errors)
-  add_test(NAME ${test}_format1_test COMMAND ${test}_test --gtest_filter=-*/Mem.*:*OnceItRefuses*:*NoLongerAnswers
+  add_test(NAME ${test}_format1_test COMMAND ${${test}_launcher} $<TARGET_FILE:${test}_test>
+           --gtest_filter=-*/Mem.*:*OnceItRefuses*:*NoLongerAnswers
            --gtest_output=xml:${CMAKE_BINARY_DIR}/test-results/${test}_format1_test.xml)
   math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
   set_tests_properties(${test}_format1_test PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1 TIMEOUT ${timeout} COST 300)
@@ -44,6 +47,3 @@ endforeach()
 # They wait for thousands of syncs: scripts/test.sh --quick leaves them out.
 set_tests_properties(rocks_log_store_test rocks_damage_test rocks_crash_test read_errors_test segments_test store_crash_loop_test
   parity_test rocks_space_test log_store_contract_format1_test rocks_crash_format1_test rocks_damage_format1_test read_errors_format1_test PROPERTIES LABELS slow)
-
-# A mount namespace that another test makes keeps a file system alive that these have shut down, and mount again.
-set_tests_properties(rocks_crash_test rocks_crash_format1_test PROPERTIES RUN_SERIAL TRUE)
