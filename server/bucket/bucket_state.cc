@@ -1,6 +1,7 @@
 #include "server/bucket/bucket_state.h"
 
 #include <algorithm>
+#include <initializer_list>
 #include <utility>
 
 #include "server/cluster/fields.h"
@@ -12,11 +13,31 @@ ChunkIndex EmptyIndex(int64_t log_start_offset) {
   return {.end_offset = log_start_offset, .first_held = log_start_offset};
 }
 
+/// No log comes near it, and sums of a few such numbers do not overflow.
+bool IsPlausible(std::initializer_list<int64_t> numbers) {
+  constexpr int64_t kBound = int64_t{1} << 60;
+  return std::ranges::all_of(numbers, [](int64_t one) { return one > -kBound && one < kBound; });
+}
+
+bool IsWellFormed(const Extent& extent) {
+  return IsPlausible({extent.footer_at, extent.footer_bytes, extent.base_offset, extent.end_offset,
+                      extent.bytes, extent.bytes_to_end}) &&
+         (!extent.is_page() || extent.base_offset < extent.end_offset);
+}
+
+bool HasWellFormedExtents(const ChunkIndex& index) {
+  return IsPlausible({index.end_offset, index.bytes_to_end}) &&
+         std::ranges::all_of(index.extents, IsWellFormed);
+}
+
 }  // namespace
 
 void BucketState::Apply(const BucketCommand& command, const LogPoints& log) {
   using Kind = BucketCommand::Kind;
   const bool is_all_local = local_start_ <= log.log_start_offset;
+  if (!IsWellFormed(command.chunk.value_or(Extent())) ||
+      !IsWellFormed(command.page.value_or(Extent())))
+    return;
   switch (command.kind) {
     case Kind::kAddChunk:
       if (command.chunk && AdvanceVersion(*command.chunk, log))
@@ -139,8 +160,10 @@ std::optional<BucketState> BucketState::Decode(std::string_view bytes) {
   fields::Reader in(bytes);
   BucketState state;
   in(state);
-  if (!in.AtEnd() || state.local_start_ > state.index_.end_offset) return std::nullopt;
-  return state;
+  const bool is_sound = in.AtEnd() && state.local_start_ <= state.index_.end_offset &&
+                        IsPlausible({state.missed_}) && HasWellFormedExtents(state.index_) &&
+                        (!state.rewrite_ || HasWellFormedExtents(*state.rewrite_));
+  return is_sound ? std::optional(std::move(state)) : std::nullopt;
 }
 
 BucketState BucketState::Unused(int64_t log_start_offset) {

@@ -6,6 +6,7 @@
 
 #include "base/posted_to.h"
 #include "server/bucket/block.h"
+#include "server/bucket/envelope.h"
 #include "server/bucket/keys.h"
 
 namespace jangada::server::bucket {
@@ -62,12 +63,17 @@ void ChunkReader::Descend(std::unique_ptr<Search> search, const std::vector<Exte
       continue;
     }
     if (!extent.is_page()) return search->done(std::optional(extent));
-    auto on_page = [this,
+    const std::string key = ChunkKey(log->folder, extent.id);
+    auto on_page = [this, key, level = extent.level,
                     search = std::move(search)](const Result<RangeCache::RangePtr>& page) mutable {
       if (!page.ok()) return search->done(page.error());
+      // A page that named itself would be searched for ever.
+      const auto is_lower = [level](const Extent& child) { return child.level < level; };
+      if (!std::ranges::all_of((*page)->footer.page, is_lower))
+        return search->done(DamagedObject(key));
       Descend(std::move(search), (*page)->footer.page);
     };
-    return cache_.ReadFooter(ChunkKey(log->folder, extent.id), extent, std::move(on_page));
+    return cache_.ReadFooter(key, extent, std::move(on_page));
   }
   if (&extents == &log->extents) return search->done(std::optional<Extent>());
   Descend(std::move(search), log->extents);

@@ -1,6 +1,7 @@
 #include "server/partition/queues/queue_states.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "server/cluster/fields.h"
@@ -101,6 +102,19 @@ void VisitQueue(auto& queue, auto& v) {
   v(queue.dead_letter_batch), v(queue.gone), v(queue.gone_offsets);
   v(queue.accepted_total), v(queue.dead_total), v(queue.lost_total);
 }
+
+/// Looks at decoded counters. None comes near the bound, below which their sums do not overflow.
+struct CounterCheck {
+  static constexpr int64_t kBound = int64_t{1} << 60;
+  bool is_plausible = true;
+
+  void operator()(int64_t count) {
+    is_plausible = is_plausible && count > -kBound && count < kBound;
+  }
+  void operator()(const std::map<int64_t, int64_t>& counts) {
+    for (const auto& [key, count] : counts) (*this)(count);
+  }
+};
 
 }  // namespace
 
@@ -230,12 +244,16 @@ std::optional<QueueStates> QueueStates::Decode(std::string_view bytes, int64_t h
   QueueStates states;
   std::vector<uint64_t> ids;
   in(states.command_bytes_), in(ids);
+  CounterCheck check;
+  CommandBytes::Fields(states.command_bytes_, check);
   for (const uint64_t id : ids) {
     QueueState& queue = states.by_id_[id];
     VisitQueue(queue, in);
     if (queue.next < 0 || queue.next > high_watermark) return std::nullopt;
+    check(queue.gone), check(queue.accepted_total), check(queue.dead_total),
+        check(queue.lost_total);
   }
-  if (!in.AtEnd()) return std::nullopt;
+  if (!in.AtEnd() || !check.is_plausible) return std::nullopt;
   return states;
 }
 

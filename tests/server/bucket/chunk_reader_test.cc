@@ -61,6 +61,30 @@ size_t AddManyChunks(const std::set<int64_t>& wanted, bucket::ChunkIndex* index,
   return most_extents;
 }
 
+TEST(ChunkReader, APageWhoseChildIsOfItsOwnLevelIsDamaged) {
+  SimulatedStore store;
+  // The page of level 2 has a child of level 1, and the index calls it a page of level 1.
+  const bucket::ChunkIndex index{
+      .extents = {{.level = 1, .end_offset = 1}, {.base_offset = 1, .end_offset = 2}},
+      .end_offset = 2};
+  bucket::ChunkBuilder builder({.serial = 2}, 2, 100);
+  builder.Add({.base_offset = 2, .record_count = 1, .payload = Bytes("2")}, 2, true);
+  const bucket::BuiltChunk built = std::move(builder).FinishAfter(index, 2);
+  bucket::Extent page = built.page.value_or(bucket::Extent());
+  ASSERT_EQ(std::exchange(page.level, 1), 2);
+  store.objects()[bucket::ChunkKey("p/", page.id)] =
+      Bytes(built.parts.front().ToString() + built.parts.back().ToString());
+
+  bucket::ChunkReader reader(store.store(), store.executor(), nullptr, 1 << 20);
+  std::string answer;
+  reader.FindChunk(std::make_shared<bucket::RemoteLog>(bucket::RemoteLog{"p/", {page}}), 2, nullptr,
+                   store.executor(), [&](const auto& found) {
+                     answer = found.ok() ? "found" : found.error().message;
+                   });
+  store.RunUntil([&] { return !answer.empty(); });
+  EXPECT_NE(answer.find("is damaged"), std::string::npos) << answer;
+}
+
 TEST(ChunkReader, AMillionChunksTakeASmallIndexAndAThousandReadersABoundedCache) {
   constexpr size_t kCacheBytes = 256 << 10;
   constexpr size_t kLevels = 4;  // 32 to the fourth is above a million
