@@ -31,7 +31,7 @@ if(JANGADA_FUZZ)
       ${sources}/controller/queue_changes.cc ${sources}/controller/queue_records.cc
       ${sources}/controller/backup_changes.cc ${sources}/controller/backup_records.cc
       ${sources}/controller/lost_disk.cc ${sources}/controller/placement.cc ${sources}/controller/restored_cluster.cc
-      ${sources}/controller/upgrade.cc
+      ${sources}/controller/replica_check.cc ${sources}/controller/upgrade.cc
       ${sources}/broker/partition_calls.cc
     PUBLIC jangada_raft jangada_cluster jangada_quotas jangada_security_state PRIVATE jangada_controller_records)
   jangada_library(fuzzed_groups
