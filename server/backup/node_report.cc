@@ -40,8 +40,9 @@ void NoteTopicsLeftOut(const Context& context) {
   for (const auto& topic : metadata->StoredTopics()) {
     if (!topic->deleted_at_ms && !IsUploaded(*topic)) ++count;
   }
-  count == 0 ? troubles::End(kPartial)
-             : troubles::Note(kPartial, std::to_string(count) + " of them");
+  count == 0
+      ? troubles::End(kPartial)
+      : troubles::Note(kPartial, std::to_string(count) + (count == 1 ? " topic" : " topics"));
 }
 
 void AddPartition(Partition& partition, const BucketLeader& leader, v1::NodeBackup* report) {

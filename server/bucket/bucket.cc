@@ -11,11 +11,12 @@ constexpr troubles::Trouble kFailing{
     .what = "failed requests to its bucket",
     .impact = "the backup grows old, tiered records stay on the disks, and compaction waits",
     .next = "see `jangada bucket status`"};
-constexpr troubles::Trouble kDamaged{.kind = "backup_damaged",
-                                     .severity = troubles::Severity::kWarning,
-                                     .what = "found missing or damaged objects in its bucket",
-                                     .impact = "readers and restores cannot get past their records",
-                                     .next = "run `jangada bucket verify`"};
+constexpr troubles::Trouble kDamaged{
+    .kind = "backup_damaged",
+    .severity = troubles::Severity::kWarning,
+    .what = "found missing or damaged objects in its bucket",
+    .impact = "a restore may lack records, as may readers of tiered topics",
+    .next = "run `jangada bucket verify`"};
 
 }  // namespace
 
