@@ -21,7 +21,7 @@ bool Contains(server::OffsetRange range, int64_t offset) {
 
 /// Whether the leader that got `call` must know of `answer`.
 bool Follows(QueueWatch::Arrival call, const std::optional<QueueWatch::Arrival>& answer) {
-  return answer && call.at_us > answer->at_us && call.term >= answer->term;
+  return answer && call.at_us > answer->at_us;
 }
 
 }  // namespace
@@ -62,7 +62,10 @@ void QueueWatch::OnDelivery(const server::TopicPartition& where, Arrival arrival
                             const storage::Record& record) {
   const Job& job = jobs_[where.partition][record.offset];
   if (Follows(arrival, job.accepted)) {
-    Fail("accepted-job-returns", where, record.offset, "is delivered after its acceptance");
+    Fail("accepted-job-returns", where, record.offset,
+         "is delivered in term " + std::to_string(arrival.term) +
+             ", after its acceptance in term " +
+             std::to_string(job.accepted.value_or(Arrival()).term));
   }
   const int64_t due_ms = std::max(NumberInHeader(record, server::kDeliverAtHeader),
                                   Follows(arrival, job.released) ? job.retry_ms : 0);

@@ -1,6 +1,6 @@
 // QueueWatch: the promises of a queue, held against what its partitions' leaders answer. It hears
-// of each answer where the node gives it. A leader that was replaced may offer what its successor
-// has settled, so each call is known by its leader's term. One thread.
+// of each answer where the node gives it. A call must reflect all that was answered before it
+// arrived, also at a leader that was replaced meanwhile. One thread.
 #pragma once
 
 #include <cstdint>

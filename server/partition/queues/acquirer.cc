@@ -12,9 +12,10 @@ constexpr int64_t kBucketWaitUs = 300'000;
 constexpr int kMostReadsOfCall = 64;
 constexpr int kStepsOfTurn = 2'000;
 constexpr int32_t kMostRecordsUnpackedOnShard = 20'000;
-/// In its last attempts a record is delivered alone, so that a record that crashes its worker does
-/// not use up the attempts of others.
-constexpr int kSingleAttempts = 2;
+
+bool IsAbandoned(const AcquireRecords& request) {
+  return request.abandoned != nullptr && request.abandoned->cancelled();
+}
 
 }  // namespace
 
@@ -48,33 +49,42 @@ int64_t Acquirer::LocksLeft() const {
              : core_.config.max_locks - core_.table.records(RecordState::kAcquired);
 }
 
+std::optional<Acquirer::Candidate> Acquirer::Choose() const {
+  const DeliveryTable& table = core_.table;
+  std::optional<Candidate> ordinary = ChooseOrdinary();
+  if (ordinary && !is_turn_of_suspects_) return ordinary;
+  const auto* suspect = table.FirstSuspectFrom(fallback_.first_offset());
+  if (suspect == nullptr || core_.executor().NowUs() < table.suspects_wait_until_us()) {
+    return ordinary;
+  }
+  std::optional<Candidate> candidate = CandidateOf(*suspect);
+  return candidate ? candidate : ordinary;
+}
+
 /// A long run splits into many when its records fail with different delays. At the limit of runs,
 /// the runs with the most deliveries therefore go first, and a long run waits while too many are
 /// delayed.
-std::optional<Acquirer::Candidate> Acquirer::Choose() const {
+std::optional<Acquirer::Candidate> Acquirer::ChooseOrdinary() const {
   const DeliveryTable& table = core_.table;
   const OffsetRange visible{0, core_.end_offset()};
   const bool is_crowded = table.runs() >= kMaxRuns;
   const int64_t from = fallback_.first_offset();
-  const auto* available = is_crowded ? table.Last(RecordState::kAvailable) : nullptr;
+  const auto* available = is_crowded ? table.LastAvailable() : nullptr;
   if (available == nullptr || available->offsets.first < from)
     available = table.FirstAvailableFrom(from);
-  if (available != nullptr) {
-    const size_t waiting_runs =
-        table.runs(RecordState::kDelayed) + table.runs(RecordState::kArchiving);
-    const bool would_crowd =
-        waiting_runs >= kMaxRuns + kMaxRuns / 4 && available->offsets.size() > 1;
-    const OffsetRange offsets = available->offsets.Within(visible);
-    if (would_crowd || offsets.empty()) return std::nullopt;
-    return Candidate{offsets, available->value.delivery_count};
-  }
+  if (available != nullptr) return CandidateOf(*available);
   if (table.next() < from || table.next() >= visible.end || IsFull()) return std::nullopt;
   return Candidate{.offsets = {table.next(), visible.end}, .is_new = true};
 }
 
-bool Acquirer::IsSuspect(const Candidate& candidate) const {
-  return candidate.delivery_count >=
-         std::max<int64_t>(1, core_.config.delivery_limit - kSingleAttempts);
+std::optional<Acquirer::Candidate> Acquirer::CandidateOf(
+    const DeliveryTable::Run& available) const {
+  const size_t waiting_runs =
+      core_.table.runs(RecordState::kDelayed) + core_.table.runs(RecordState::kArchiving);
+  const bool would_crowd = waiting_runs >= kMaxRuns + kMaxRuns / 4 && available.offsets.size() > 1;
+  const OffsetRange offsets = available.offsets.Within({0, core_.end_offset()});
+  if (would_crowd || offsets.empty()) return std::nullopt;
+  return Candidate{offsets, available.value};
 }
 
 // ---- serving the calls ----
@@ -102,27 +112,45 @@ void Acquirer::Resume(const BusyMark::Hold& hold) {
 void Acquirer::Answer() {
   Call call = std::move(calls_.front());
   calls_.pop_front();
-  if (call.request.abandoned != nullptr && call.request.abandoned->cancelled()) {
-    std::vector<OffsetRange> not_held;
-    for (const AcquiredRange& range : call.builder.ranges()) {
-      core_.table.Acknowledge(call.request.worker.member, {range.offsets, AcknowledgeType::kReturn},
-                              core_.Now(), &not_held);
-    }
-    call.builder = {};
-  }
   if (!call.failure.ok() && call.builder.records() == 0) return call.done(call.failure.error());
-  AcquiredRecords acquired = std::move(call.builder).Build();
+  if (call.builder.records() > 0) is_turn_of_suspects_ = !call.is_suspect;
+  AcquiredRecords acquired = std::exchange(call.builder, {}).Build();
   acquired.lock_ms = core_.config.lock_ms;
   acquired.is_suspect = call.is_suspect;
   acquired.has_more = HasWork();
-  call.done(std::move(acquired));
+  if (acquired.ranges.empty()) return call.done(std::move(acquired));
+  AnswerOnceConfirmed(std::move(call), std::move(acquired));
+}
+
+/// A leader that was replaced without knowing it would deliver records that its successor has
+/// accepted. The next calls are served meanwhile, and those of one turn share one confirmation.
+void Acquirer::AnswerOnceConfirmed(Call call, AcquiredRecords acquired) {
+  core_.partition.replica().ReadBarrier(
+      [this, lifetime = core_.lifetime().watch(), call = std::move(call),
+       acquired = std::move(acquired)](const Status& leads) mutable {
+        if (lifetime.has_ended()) return call.done(QueueMoved());
+        if (leads.ok() && !IsAbandoned(call.request)) return call.done(std::move(acquired));
+        Unlock(call.request.worker.member, acquired.ranges);
+        if (!leads.ok()) return call.done(leads.error());
+        call.done(AcquiredRecords{.lock_ms = acquired.lock_ms, .has_more = true});
+      });
+}
+
+void Acquirer::Unlock(const std::string& member, const std::vector<AcquiredRange>& ranges) {
+  std::vector<OffsetRange> not_held;
+  for (const AcquiredRange& range : ranges) {
+    core_.table.Acknowledge(member, {range.offsets, AcknowledgeType::kReturn}, core_.Now(),
+                            &not_held);
+  }
+  core_.on_change();
 }
 
 bool Acquirer::Step(Call& call) {
   const int64_t taken = call.builder.records();
   if (!call.failure.ok() || call.is_suspect || taken >= call.request.max_records) return false;
-  std::optional<Candidate> candidate = LocksLeft() > 0 ? Choose() : std::nullopt;
-  if (!candidate || (taken > 0 && IsSuspect(*candidate))) return false;
+  if (LocksLeft() <= 0) return false;
+  std::optional<Candidate> candidate = taken == 0 ? Choose() : ChooseOrdinary();
+  if (!candidate) return false;
   std::optional<BatchWindow::Extent> extent = fresh_.Find(candidate->offsets.first);
   if (!extent) extent = retried_.Find(candidate->offsets.first);
   if (!extent) extent = due_records_.Find(candidate->offsets.first);
@@ -144,7 +172,8 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
   int64_t wanted = call.request.max_records - call.builder.records();
   if (!call.request.is_exact && all.size() - wanted <= call.request.max_records)
     wanted = all.size();
-  wanted = IsSuspect(candidate) ? 1 : std::min({wanted, all.size(), LocksLeft()});
+  const bool is_suspect = core_.table.IsSuspect(candidate.state);
+  wanted = is_suspect ? 1 : std::min({wanted, all.size(), LocksLeft()});
   OffsetRange offsets{all.first, all.first + wanted};
   const bool honours_due_dates = candidate.is_new && core_.config.heeds_deliver_at;
   if (const std::optional<UnpackedBatch>& unpacked = batch->unpacked) {
@@ -170,10 +199,9 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
       call.builder.BytesWith(*batch, offsets) > call.request.max_bytes) {
     return false;
   }
-  core_.table.Lock(offsets, candidate.delivery_count, call.request.worker.member,
-                   core_.executor().NowUs());
-  call.builder.Add(batch, {offsets, candidate.delivery_count + 1});
-  call.is_suspect = IsSuspect(candidate);
+  core_.table.Lock(offsets, candidate.state, call.request.worker.member, core_.executor().NowUs());
+  call.builder.Add(batch, {offsets, candidate.state.delivery_count + 1});
+  call.is_suspect = is_suspect;
   return true;
 }
 

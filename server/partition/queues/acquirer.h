@@ -1,7 +1,8 @@
 // Acquirer: serves the workers' requests to acquire records, one request at a time. Records that
-// are available for another attempt go before new ones. A request never waits for records to
-// arrive. It waits only for the disk, briefly for the bucket, and for a batch to be unpacked. On
-// the partition's shard.
+// are available for another attempt go before new ones. A suspect (delivery_table.h) is alone in
+// its answer, and such answers take turns with the others. A request never waits for records to
+// arrive. It waits only for the disk, briefly for the bucket, for a batch to be unpacked, and for a
+// majority to confirm that this replica still leads. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -55,16 +56,20 @@ class Acquirer {
   };
   struct Candidate {
     OffsetRange offsets;
-    int32_t delivery_count = 0;
+    DeliveryTable::InFlightState state = {};
     bool is_new = false;
   };
 
   void ServeCalls();
   void Resume(const BusyMark::Hold& hold);
   void Answer();
+  void AnswerOnceConfirmed(Call call, AcquiredRecords acquired);
+  void Unlock(const std::string& member, const std::vector<AcquiredRange>& ranges);
   int64_t LocksLeft() const;
   std::optional<Candidate> Choose() const;
-  bool IsSuspect(const Candidate& candidate) const;
+  /// Suspects aside.
+  std::optional<Candidate> ChooseOrdinary() const;
+  std::optional<Candidate> CandidateOf(const DeliveryTable::Run& available) const;
   /// Takes one step for the call. Returns false if the call is ready to be answered.
   bool Step(Call& call);
   bool TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candidate, Call& call);
@@ -79,6 +84,7 @@ class Acquirer {
   DueRecordCache due_records_{core_.memory()};  // copied from batches that `retried_` held
   LocalReadFallback fallback_{core_};
   bool is_serving_ = false;
+  bool is_turn_of_suspects_ = true;
   BusyMark waiting_;  // for a read, for the thread pool, or for the next turn
   std::string damage_;
 };

@@ -24,7 +24,9 @@ void BacklogTracker::Update() {
 }
 
 void BacklogTracker::ReadOldestTimestamp() {
-  const int64_t offset = core_.table.OldestDue();
+  const DeliveryTable::Oldest oldest = core_.table.OldestDue();
+  first_fell_due_ms_ = oldest.fell_due_ms;
+  const int64_t offset = oldest.undelayed_offset;
   if (offset >= core_.end_offset()) {
     oldest_offset_ = oldest_ms_ = -1;
     return;
@@ -63,8 +65,10 @@ QueueBacklog BacklogTracker::Backlog() const {
                        .lost_ago_ms = lost_us_ ? (now.us - *lost_us_) / 1000 : -1};
   backlog.has_workers =
       backlog.in_flight > 0 || (asked_us_ && now.us - *asked_us_ < kWorkersRememberedUs);
-  if (backlog.waiting + backlog.in_flight > 0 && oldest_ms_ >= 0) {
-    backlog.oldest_age_ms = std::max<int64_t>(0, now.date_ms - oldest_ms_);
+  if (backlog.waiting + backlog.in_flight > 0) {
+    const int64_t since_ms = std::min({now.date_ms, oldest_ms_ >= 0 ? oldest_ms_ : now.date_ms,
+                                       first_fell_due_ms_.value_or(now.date_ms)});
+    backlog.oldest_age_ms = now.date_ms - since_ms;
   }
   if (backlog.waiting > 0 && has_waiting_) backlog.stalled_ms = (now.us - progress_us_) / 1000;
   return backlog;

@@ -33,8 +33,10 @@ class BacklogTracker {
   std::optional<int64_t> lost_us_;
   std::optional<int64_t> asked_us_;
   bool has_waiting_ = false;
-  int64_t oldest_offset_ = -1;
-  int64_t oldest_ms_ = -1;  // -1: there is none, or it has no date
+  // A record's age counts from its timestamp, or from the end of its last delay if it had one.
+  int64_t oldest_offset_ = -1;  // among those without a delay
+  int64_t oldest_ms_ = -1;      // -1: there is none, or it has no date
+  std::optional<int64_t> first_fell_due_ms_;
 };
 
 }  // namespace jangada::server::queues

@@ -2,7 +2,11 @@
 // applied state, all that the leader has decided since, and which member has acquired which
 // records. The leader's commands commit in their order or it ceases to lead, so it never has to
 // take a decision back. Each decision that must last leaves a Change for the log. Acquisition locks
-// leave none, so a new leader delivers all unfinished records again. Pure.
+// leave none, so a new leader delivers all unfinished records again.
+//
+// A record is a suspect if it may be what crashes its workers: its last delivery ended without a
+// settlement, and it is close to the delivery limit. The log does not say why a delivery failed, so
+// a new leader assumes the worse. Pure.
 #pragma once
 
 #include <array>
@@ -30,10 +34,12 @@ class DeliveryTable {
  public:
   struct InFlightState {
     RecordState state = RecordState::kAvailable;
+    DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
+    bool was_abandoned = false;  // its last failed delivery ended without a settlement
     int32_t delivery_count = 0;  // of the deliveries that have failed
     int64_t until = 0;           // the due date (ms), or when the lock expires (us)
-    DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
-    std::string member = {};  // that holds the lock
+    int64_t fell_due_ms = 0;     // the end of its last delay; 0: it had none
+    std::string member = {};     // that holds the lock
     friend bool operator==(const InFlightState&, const InFlightState&) = default;
   };
   /// The runs in each state, sorted by the order in which they are taken, then by first offset.
@@ -47,6 +53,11 @@ class DeliveryTable {
     void Remove(OffsetRange range, const InFlightState& in_flight);
   };
   using Run = RangeMap<InFlightState, Index>::Run;
+  /// Of the records that are available, acquired or new.
+  struct Oldest {
+    int64_t undelayed_offset = 0;        // the first of those that had no delay
+    std::optional<int64_t> fell_due_ms;  // the earliest of the others
+  };
 
   /// `config` outlives the table, and may change.
   DeliveryTable(const QueueState& state, int64_t log_start_offset, const QueueConfig& config);
@@ -58,23 +69,32 @@ class DeliveryTable {
   int64_t records(RecordState state) const { return Of(state).records; }
   /// The run with the fewest deliveries, the earliest date or lock, or the lowest offset.
   const Run* First(RecordState state) const;
-  const Run* Last(RecordState state) const;
-  /// The first of the available runs that begin at `offset` or later.
+  /// The available run with the most deliveries, suspects aside.
+  const Run* LastAvailable() const;
+  /// The first of the available runs that begin at `offset` or later, suspects aside.
   const Run* FirstAvailableFrom(int64_t offset) const;
+  /// The same among the suspects.
+  const Run* FirstSuspectFrom(int64_t offset) const;
+  bool IsSuspect(const InFlightState& in_flight) const;
+  /// A worker that is too busy for a suspect returns it. No suspect is offered until this time, so
+  /// that the worker gets other records.
+  int64_t suspects_wait_until_us() const { return suspects_wait_until_us_; }
   /// The first offset that is not finished.
   int64_t start_offset() const;
-  /// The first offset that is available, acquired or new. It visits all such runs.
-  int64_t OldestDue() const;
+  /// It visits all available and acquired runs.
+  Oldest OldestDue() const;
   std::vector<Run> Within(OffsetRange range) const { return runs_.Within(range); }
   /// Up to `most` of the lowest offsets that wait for their dead letters.
   std::vector<int64_t> ArchivingOffsets(size_t most) const;
 
   // REQUIRES, for these three: the offsets lie in one available run, or begin at next().
-  void Lock(OffsetRange offsets, int32_t delivery_count, const std::string& member, int64_t now_us);
+  void Lock(OffsetRange offsets, InFlightState before, const std::string& member, int64_t now_us);
   void Delay(OffsetRange offsets, int64_t due_ms);
   void Skip(OffsetRange offsets);
 
-  /// Appends the offsets that the member does not hold to `not_held`.
+  /// Appends the offsets that the member does not hold to `not_held`. A renewal with a delay
+  /// shortens the lock to that time: the node of a gRPC worker sends it when it has lost touch with
+  /// the worker, which may still renew or return the record from another node.
   void Acknowledge(const std::string& member, const Acknowledgement& acknowledgement,
                    ClockReading now, std::vector<OffsetRange>* not_held);
   void ReleaseAllOf(const std::string& member, ClockReading now);
@@ -100,16 +120,23 @@ class DeliveryTable {
     return runs_.index().states.at(static_cast<size_t>(state));
   }
   void AcknowledgeHeld(const Run& held, const Acknowledgement& acknowledgement, ClockReading now);
+  void Renew(Run held, std::optional<int64_t> within_ms, int64_t now_us);
+  void Abandon(Run held, ClockReading now);
   void Fail(const Run& held, std::optional<int64_t> delay_ms, ClockReading now);
   void BeginArchiving(const Run& held, DeadLetterReason dead_letter_reason);
   void Finish(OffsetRange offsets, Change::Kind kind);
-  void Put(OffsetRange offsets, const Unfinished& unfinished);
-  void Place(OffsetRange offsets, const Unfinished& unfinished);
+  /// `before` gives what only the leader knows of the records.
+  void Put(OffsetRange offsets, const Unfinished& unfinished, const InFlightState& before);
+  void Place(OffsetRange offsets, const Unfinished& unfinished, const InFlightState& before);
+  int64_t FirstRankOfSuspects() const;
+  /// The first available run with a rank in [from_rank, to_rank) that begins at `offset` or later.
+  const Run* FindAvailable(int64_t from_rank, int64_t to_rank, int64_t offset) const;
   void RecordChange(const Change& change);
 
   const QueueConfig& config_;
   int64_t next_;
   int64_t log_start_offset_;
+  int64_t suspects_wait_until_us_ = 0;
   // 1. All runs lie below next_. 2. Only acquired and archiving runs lie below the log start
   // offset.
   RangeMap<InFlightState, Index> runs_;

@@ -74,7 +74,8 @@ void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
   int64_t offsets_left = int64_t{1} << 16;
   for (const Acknowledgement& one : request.acknowledgements) {
     offsets_left -= std::min(one.offsets.size(), offsets_left + 1);
-    if (offsets_left < 0 || (one.type == AcknowledgeType::kRenew && !core_.config.allows_renewal)) {
+    const bool extends_lock = one.type == AcknowledgeType::kRenew && !one.delay_ms;
+    if (offsets_left < 0 || (extends_lock && !core_.config.allows_renewal)) {
       answer.not_held.push_back(one.offsets);
     } else {
       core_.table.Acknowledge(request.worker.member, one, now, &answer.not_held);
@@ -178,6 +179,9 @@ void QueueLeader::ArmTimer(int64_t now_us) {
     const std::optional<int64_t> date_ms = core_.AgreedDateMs();
     const int64_t left_ms = date_ms ? delayed->value.until - *date_ms : INT64_MAX;
     at_us = std::min(at_us, now_us + std::clamp<int64_t>(left_ms, 0, kPollAgainUs / 1000) * 1000);
+  }
+  if (!watchers_.empty() && core_.table.suspects_wait_until_us() > now_us) {
+    at_us = std::min(at_us, core_.table.suspects_wait_until_us());
   }
   if (!watchers_.empty() && acquirer_.IsFull()) at_us = std::min(at_us, now_us + kPollAgainUs);
   if (at_us == INT64_MAX || (timer_.is_pending() && timer_at_us_ <= at_us)) return;

@@ -33,7 +33,7 @@ class QueueStorm {
       Calm();
     }
     queue_.RunFor(10 * TestCluster::kSecond);
-    for (const int64_t offset : queue_.Drain()) Accepted(offset, UINT64_MAX);
+    for (const int64_t offset : queue_.Drain()) Accepted(offset);
     queue_.RunFor(10 * TestCluster::kSecond);
     Judge();
   }
@@ -46,7 +46,6 @@ class QueueStorm {
   };
 
   int AnyNode() { return static_cast<int>(random_.Between(1, 3)); }
-  uint64_t TermOf(int node) { return queue_.partition(node).replica().status().term; }
 
   void Feed() {
     for (int batch = 0; batch < 3; ++batch) {
@@ -91,9 +90,11 @@ class QueueStorm {
       if (!queue_.IsUp(node) || !random_.Chance(1, 3)) continue;
       queue_.partition(node).queues().Acquire(
           {{"q", member, {}}, static_cast<int64_t>(random_.Between(1, 8))},
-          [this, member, node, term = TermOf(node)](const Result<server::AcquiredRecords>& got) {
+          [this, member, node,
+           earlier = accepted_.size()](const Result<server::AcquiredRecords>& got) {
             if (!got.ok()) return;
-            for (const int64_t offset : OffsetsOf(*got)) OnDelivery({member, node, offset}, term);
+            for (const int64_t offset : OffsetsOf(*got))
+              OnDelivery({member, node, offset}, earlier);
           });
     }
     for (int i = 0; i < 2 && !jobs_.empty(); ++i) {
@@ -104,10 +105,11 @@ class QueueStorm {
     }
   }
 
-  void OnDelivery(const Job& job, uint64_t term) {
+  /// `earlier`: so many acceptances were answered before the job was asked for.
+  void OnDelivery(const Job& job, size_t earlier) {
     EXPECT_GE(queue_.DateMs(), due_ms_[job.offset]) << "offset " << job.offset << " is early";
     const auto accepted = accepted_.find(job.offset);
-    EXPECT_TRUE(accepted == accepted_.end() || term < accepted->second)
+    EXPECT_TRUE(accepted == accepted_.end() || accepted->second >= earlier)
         << "accepted offset " << job.offset << " has returned";
     if (!random_.Chance(1, 12)) jobs_.push_back(job);
   }
@@ -120,15 +122,14 @@ class QueueStorm {
     if (type == kAccept) tried_to_accept_.insert(job.offset);
     queue_.partition(job.node).queues().Acknowledge(
         {{"q", job.member, {}}, {{{job.offset, job.offset + 1}, type}}},
-        [this, job, type, term = TermOf(job.node)](const Result<server::Acknowledged>& answer) {
-          if (type == kAccept && answer.ok() && answer->not_held.empty())
-            Accepted(job.offset, term);
+        [this, job, type](const Result<server::Acknowledged>& answer) {
+          if (type == kAccept && answer.ok() && answer->not_held.empty()) Accepted(job.offset);
         });
   }
 
-  void Accepted(int64_t offset, uint64_t term) {
+  void Accepted(int64_t offset) {
     tried_to_accept_.insert(offset);
-    EXPECT_TRUE(accepted_.emplace(offset, term).second)
+    EXPECT_TRUE(accepted_.emplace(offset, accepted_.size()).second)
         << "offset " << offset << " is accepted twice";
   }
 
@@ -153,7 +154,7 @@ class QueueStorm {
   Random random_;
   int64_t records_ = 0;
   std::map<int64_t, int64_t> due_ms_;
-  std::map<int64_t, uint64_t> accepted_;  // the term of each answered acceptance
+  std::map<int64_t, size_t> accepted_;  // the answered acceptances, numbered in their order
   std::set<int64_t> tried_to_accept_;
   std::vector<Job> jobs_;
   QueueCluster queue_;  // last: calls that it still holds use the rest
