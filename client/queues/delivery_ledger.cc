@@ -35,7 +35,7 @@ std::optional<QueueDelivery> DeliveryLedger::HandOut() {
     const RecordPlace place = PlaceOf(one->second);
     if (unanswered_.contains(place)) continue;
     if (!held_.at(place).lost) return std::move(unseen_.extract(one).mapped());
-    // Only now, since that frees its room: a program that hangs must get no more records.
+    // It was lost while an earlier settlement of its place was under way.
     Enqueue({place, Settlement::Outcome::kReturn}, std::nullopt);
   }
   return std::nullopt;
@@ -110,8 +110,9 @@ void DeliveryLedger::OnDelivery(QueueDelivery delivery) {
     (void)Fail(earlier->second, NoLongerHeld());
     unanswered_.erase(earlier);
   }
-  OnLost(place, {ErrorCode::kFailedPrecondition, "it was delivered again"});
   Held& held = held_[place];
+  if (held.ticket != 0 && !held.lost) NoteMishap(place, "was lost: it was delivered again");
+  renewals_.erase(place);
   unseen_.erase(held.ticket);
   held = {.ticket = ++tickets_};
   delivery.ticket = held.ticket;
@@ -121,9 +122,13 @@ void DeliveryLedger::OnDelivery(QueueDelivery delivery) {
 void DeliveryLedger::OnLost(const RecordPlace& place, const Error& why) {
   const auto found = held_.find(place);
   if (found == held_.end() || found->second.lost) return;
+  NoteMishap(place, "was lost: " + why.message);
+  // If the node hears at once that the program has not seen it, the delivery does not count.
+  if (unseen_.contains(found->second.ticket) && !unanswered_.contains(place)) {
+    return Enqueue({place, Settlement::Outcome::kReturn}, std::nullopt);
+  }
   found->second.lost = why;
   renewals_.erase(place);
-  NoteMishap(place, "was lost: " + why.message);
 }
 
 void DeliveryLedger::OnAnswer(const RecordPlace& place, const std::optional<Failure>& failure) {

@@ -18,6 +18,7 @@
 #include "server/grpc/grpc_server.h"
 #include "server/grpc/intake/address_shares.h"
 #include "server/grpc/log/parking_places.h"
+#include "server/grpc/queues/watch_lines.h"
 
 namespace jangada::server::grpc_api {
 
@@ -43,6 +44,7 @@ struct ServiceContext {
   MemoryBudget produce_bytes;
   AnswerBudget consume_bytes;
   ParkingPlaces parking;
+  WatchLines watch_lines;
   AddressShares calls{options.max_calls};
   AddressShares request_bytes{options.max_request_bytes_in_flight};
   /// Requests of streams that wait for room.

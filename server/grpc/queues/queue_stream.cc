@@ -2,6 +2,7 @@
 // So timers and calls that are still under way then need nothing of the server.
 #include "server/grpc/queues/queue_stream.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -23,6 +24,37 @@ constexpr int kTicksBetweenKeepalives = 4;
 /// An ending stream waits at most this long for the answers to its settlements.
 constexpr int64_t kLastAnswersUs = kDefaultCallUs;
 constexpr int64_t kLastAnswersOfStopUs = 1'000'000;
+/// gRPC's clients take 4 MiB by default. This leaves room for the fields' own bytes.
+constexpr size_t kMaxResponseBytes = 3 << 20;
+
+/// Moves the first elements of `from` to `to` while they fit into `room`, which it reduces.
+template <class Element>
+void MoveWhileTheyFit(google::protobuf::RepeatedPtrField<Element>& from,
+                      google::protobuf::RepeatedPtrField<Element>& to, size_t& room) {
+  for (Element& one : from) {
+    const size_t bytes = one.ByteSizeLong();
+    if (bytes > room && room < kMaxResponseBytes) break;  // a larger record travels alone
+    room -= std::min(bytes, room);
+    *to.Add() = std::move(one);
+  }
+  from.DeleteSubrange(0, to.size());
+}
+
+/// Takes the next message out of `outbox`. No delivery overtakes an answer or the report of a loss.
+v1::ReceiveResponse TakeResponse(v1::ReceiveResponse& outbox) {
+  if (outbox.ByteSizeLong() <= kMaxResponseBytes) return std::exchange(outbox, {});
+  v1::ReceiveResponse response;
+  if (outbox.has_subscribed()) {
+    response.set_allocated_subscribed(outbox.release_subscribed());
+    return response;
+  }
+  size_t room = kMaxResponseBytes;
+  MoveWhileTheyFit(*outbox.mutable_settled(), *response.mutable_settled(), room);
+  if (outbox.settled().empty()) {
+    MoveWhileTheyFit(*outbox.mutable_deliveries(), *response.mutable_deliveries(), room);
+  }
+  return response;
+}
 
 class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
                               public std::enable_shared_from_this<QueueStreamCall> {
@@ -250,8 +282,8 @@ void QueueStreamCall::WriteNext() {
   const bool has_content =
       outbox.has_subscribed() || outbox.deliveries_size() > 0 || outbox.settled_size() > 0;
   if (is_writing_ || is_disconnected_ || !(has_content || is_keepalive_due_)) return;
-  write_buffer_ = ToWire(std::exchange(outbox, {}));
-  write_share_ = std::exchange(worker_context_->outbox_share, {});
+  write_buffer_ = ToWire(TakeResponse(outbox));
+  if (outbox.deliveries().empty()) write_share_ = std::exchange(worker_context_->outbox_share, {});
   is_writing_ = has_written_ = true;
   is_keepalive_due_ = false;
   StartWrite(&write_buffer_);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <random>
+#include <set>
 #include <utility>
 
 #include "base/invalid.h"
@@ -16,14 +17,24 @@ namespace {
 constexpr int64_t kDefaultWorkMs = 300'000;
 constexpr int64_t kLongestWorkMs = 86'400'000;
 constexpr int64_t kLongestRenewalUs = 10'000'000;
-/// A last delivery waits this long for its worker to settle all other records. Then another worker
-/// may acquire it.
-constexpr int64_t kLongestWaitAloneUs = 2'000'000;
+/// A client whose stream broke, or whose time is up, has this long to return the records that its
+/// program has not seen. After a break it may also renew the others.
+constexpr int64_t kGraceMs = 3'000;
+/// A client that returns overdue records may hang. Other workers have this long to take them.
+constexpr int64_t kPauseAfterOverdueUs = 2'000'000;
 
 RecordId IdOf(const v1::Settlement& one) { return {{one.topic(), one.partition()}, one.offset()}; }
 
 RecordId IdOf(const v1::ReceiveResponse::Delivery& one) {
   return {{one.topic(), one.partition()}, one.record().offset()};
+}
+
+std::vector<RecordId> IdsOf(
+    const google::protobuf::RepeatedPtrField<v1::ReceiveResponse::Delivery>& deliveries) {
+  std::vector<RecordId> ids;
+  ids.reserve(static_cast<size_t>(deliveries.size()));
+  for (const v1::ReceiveResponse::Delivery& one : deliveries) ids.push_back(IdOf(one));
+  return ids;
 }
 
 v1::Settlement SettlementOf(const RecordId& id, v1::Settlement::Outcome outcome) {
@@ -49,6 +60,11 @@ Error NotHeld() {
           "its partition has a new leader."};
 }
 
+Error TopicReplaced() {
+  return {ErrorCode::kFailedPrecondition,
+          "The record's topic was deleted, and another topic has its name now."};
+}
+
 std::string NewWorkerId() {
   std::random_device entropy;
   Random random(uint64_t{entropy()} << 32 | entropy());
@@ -72,6 +88,7 @@ Status QueueWorker::HandleRequest(const v1::ReceiveRequest& request) {
   if (request.settlements_size() > kMaxInFlight) {
     return Invalid("A message has at most 10,000 settlements.");
   }
+  NoteReplacedTopics();
   Settlements to_send;
   Status taken;
   for (const v1::Settlement& one : request.settlements()) {
@@ -114,15 +131,25 @@ Status QueueWorker::HandleSettlement(const v1::Settlement& settlement, Settlemen
     return Invalid("A settlement must have the topic, partition and offset of its delivery.");
   }
   const RecordId id = IdOf(settlement);
-  if (settlement.outcome() != v1::Settlement::RENEW) {
-    held_.Erase(id);
-    overdue_.erase(id);
-    to_send.push_back(settlement);
-  } else if (HeldDeliveries::Held* held = held_.Find(id)) {
-    held->since = Now();
-  } else if (held_.size() < kMaxInFlight && !overdue_.contains(id)) {
-    held_.Put(id, {.since = Now(), .locked_at = {}});  // of the worker's last stream
+  const HeldDeliveries::Lost* lost = held_.FindLost(id);
+  if (settlement.outcome() == v1::Settlement::RENEW) {
+    if (HeldDeliveries::Held* held = held_.Find(id)) {
+      held->since = Now();
+    } else if (held_.size() < kMaxInFlight && lost == nullptr) {
+      held_.Put(id, {.since = Now(), .locked_at = {}});  // of the worker's last stream
+    }
+    return {};
   }
+  const bool is_overdue = lost != nullptr && lost->is_overdue;
+  if (lost != nullptr && lost->is_replaced) {
+    ReportFailure(settlement, TopicReplaced());
+  } else if (is_overdue && settlement.outcome() != v1::Settlement::RETURN) {
+    ReportFailure(settlement, NotHeld());
+  } else {
+    if (is_overdue) acquire_at_ = AfterNow(kPauseAfterOverdueUs);
+    to_send.push_back(settlement);
+  }
+  held_.Erase(id);
   return {};
 }
 
@@ -165,30 +192,55 @@ void QueueWorker::OnAssignment(const QueueAssignment& assignment) {
 
 void QueueWorker::Advance() {
   if (is_leaving_) return;
-  if (last_delivery_ && held_.Find(*last_delivery_) == nullptr) {
-    last_delivery_.reset();
-    withheld_.reset();
-  }
+  if (const auto& id = last_delivery_.id(); id && held_.Find(*id) == nullptr) last_delivery_.End();
   if (held_.size() == 1) {
-    if (auto alone = std::exchange(withheld_, std::nullopt)) Deliver(*std::move(alone));
+    if (auto alone = last_delivery_.Release()) Deliver(*std::move(alone));
   }
-  if (last_delivery_ || context_.outbox.deliveries_size() > 0) return;
-  feed_.Acquire(max_in_flight_ - static_cast<int32_t>(held_.size() + overdue_.size()));
+  if (last_delivery_.id() || context_.outbox.deliveries_size() > 0 || Now() < acquire_at_) return;
+  feed_.Acquire(max_in_flight_ - static_cast<int32_t>(held_.room_taken()));
+}
+
+/// A settlement names a topic and an offset, and a topic that is created again repeats both.
+void QueueWorker::NoteReplacedTopics() {
+  const uint64_t version = context_.shared.broker.metadata()->version;
+  if (!heartbeat_.topics || std::exchange(metadata_version_, version) == version) return;
+  for (const std::string& topic : *heartbeat_.topics) {
+    const std::optional<GroupId> key = context_.KeyOfTopic(topic);
+    if (!key) continue;
+    GroupId& known = topic_keys_.try_emplace(topic, *key).first->second;
+    if (std::exchange(known, *key) == *key) continue;
+    for (const RecordId& id : held_.OnTopicReplaced(topic)) {
+      ReportLost(id, {.is_replaced = true}, TopicReplaced());
+    }
+  }
 }
 
 void QueueWorker::OnDeliveries(RecordFeed::DeliveryBatch delivery_batch) {
+  NoteReplacedTopics();
   Send(SettlementsOf(delivery_batch.unreadable, v1::Settlement::RETRY), Origin::kNode);
-  Settlements unwanted;
-  for (const v1::ReceiveResponse::Delivery& one : delivery_batch.deliveries) {
-    if (is_leaving_) unwanted.push_back(SettlementOf(IdOf(one), v1::Settlement::RETURN));
-    if (!is_leaving_) held_.Put(IdOf(one), {Now(), Now()});
+  auto& deliveries = delivery_batch.deliveries;
+  if (deliveries.empty()) return;
+  const RecordId first = IdOf(deliveries[0]);
+  const bool is_last =
+      delivery_batch.is_suspect && deliveries[0].delivery_count() >= Config().delivery_limit;
+  const bool is_too_busy = is_last && held_.size() > 0 && !last_delivery_.MayWait(Now());
+  const auto key = topic_keys_.find(first.where.topic);
+  const bool is_outdated = key == topic_keys_.end() || key->second != delivery_batch.topic_key;
+  if (is_leaving_ || is_too_busy || is_outdated) return Return(IdsOf(deliveries));
+  int kept = 0;
+  for (int i = 0; i < deliveries.size(); ++i) {
+    const RecordId id = IdOf(deliveries[i]);
+    if (const auto* lost = held_.FindLost(id); lost != nullptr && lost->is_replaced) {
+      ambiguous_.push_back(id);
+      continue;
+    }
+    held_.Put(id, {Now(), Now()});
+    deliveries.SwapElements(kept++, i);
   }
-  if (is_leaving_) return Send(std::move(unwanted), Origin::kNode);
-  const bool is_last = delivery_batch.is_suspect && !delivery_batch.deliveries.empty() &&
-                       delivery_batch.deliveries[0].delivery_count() >= Config().delivery_limit;
+  deliveries.DeleteSubrange(kept, deliveries.size() - kept);
+  if (kept == 0) return;
   if (!is_last) return Deliver(std::move(delivery_batch));
-  last_delivery_ = IdOf(delivery_batch.deliveries[0]);
-  withheld_ = std::move(delivery_batch);
+  last_delivery_.Withhold(first, std::move(delivery_batch));
 }
 
 QueueConfig QueueWorker::Config() const {
@@ -227,7 +279,7 @@ void QueueWorker::SendToLeader(Settlements of_partition, Origin origin) {
       list.push_back(next);
     }
   }
-  const bool renews = list.front().type == AcknowledgeType::kRenew;
+  const bool renews = list.front().type == AcknowledgeType::kRenew && !list.front().delay_ms;
   (renews ? renewals_ : unanswered_) += of_partition.size();
   context_.leaders.Acknowledge(std::move(request),
                                context_.OnStrand<Result<Acknowledged>>(
@@ -249,11 +301,11 @@ void QueueWorker::OnAcknowledged(const Settlements& sent, Origin origin, TimePoi
   for (const v1::Settlement& one : sent) {
     const bool is_lost = has_moved || not_held.contains(one.offset());
     if (origin == Origin::kClient) {
-      v1::ReceiveResponse::Settled& settled = *context_.outbox.add_settled();
-      *settled.mutable_settlement() = one;
-      if (answer.ok() && !is_lost) continue;
-      *settled.mutable_error() =
-          DetailOf(is_lost ? NotHeld() : answer.error(), nullptr, context_.shared.broker);
+      if (answer.ok() && !is_lost) {
+        *context_.outbox.add_settled()->mutable_settlement() = one;
+      } else {
+        ReportFailure(one, is_lost ? NotHeld() : answer.error());
+      }
       continue;
     }
     HeldDeliveries::Held* held = held_.Find(IdOf(one));
@@ -261,18 +313,36 @@ void QueueWorker::OnAcknowledged(const Settlements& sent, Origin origin, TimePoi
     if (one.outcome() != v1::Settlement::RENEW || held == nullptr || held->locked_at > sent_at)
       continue;
     if (is_lost) {
-      ReportLost(IdOf(one), NotHeld());
+      ReportLost(IdOf(one), {}, NotHeld());
     } else if (answer.ok()) {
       held->locked_at = sent_at;
     }
   }
 }
 
-void QueueWorker::ReportLost(const RecordId& id, const Error& why) {
-  held_.Erase(id);
+void QueueWorker::ReportLost(const RecordId& id, HeldDeliveries::Lost lost, const Error& why) {
+  // The client knows nothing of a record that is withheld.
+  if (last_delivery_.is_withheld() && last_delivery_.id() == id) return held_.Erase(id);
+  held_.Lose(id, lost);
+  ReportFailure(SettlementOf(id, v1::Settlement::OUTCOME_UNSPECIFIED), why);
+}
+
+void QueueWorker::ReportFailure(const v1::Settlement& settlement, const Error& why) {
   v1::ReceiveResponse::Settled& settled = *context_.outbox.add_settled();
-  *settled.mutable_settlement() = SettlementOf(id, v1::Settlement::OUTCOME_UNSPECIFIED);
+  *settled.mutable_settlement() = settlement;
   *settled.mutable_error() = DetailOf(why, nullptr, context_.shared.broker);
+}
+
+void QueueWorker::Return(const std::vector<RecordId>& ids) {
+  Send(SettlementsOf(ids, v1::Settlement::RETURN), Origin::kNode);
+}
+
+/// A renewal with a delay shortens a lock (DeliveryTable::Acknowledge). A leader of release 2c728e0
+/// ignores the delay, so there the lock runs out after its whole duration.
+void QueueWorker::LetLocksRunOut(const std::vector<RecordId>& ids) {
+  Settlements settlements = SettlementsOf(ids, v1::Settlement::RENEW);
+  for (v1::Settlement& one : settlements) one.set_delay_ms(kGraceMs);
+  Send(std::move(settlements), Origin::kNode);
 }
 
 // ---- time ----
@@ -281,6 +351,8 @@ void QueueWorker::OnTick() {
   if (is_leaving_ || context_.queue.empty()) return;
   if (Now() >= heartbeat_at_) Heartbeat();
   feed_.OnTick();
+  NoteReplacedTopics();
+  Return(std::exchange(ambiguous_, {}));
   if (held_.size() > 0) MaintainLocks();
 }
 
@@ -289,23 +361,23 @@ void QueueWorker::MaintainLocks() {
   const QueueConfig config = Config();
   const int64_t lock_us = config.lock_ms * 1000;
   const int64_t work_us = config.allows_renewal ? max_work_us_ : std::min(max_work_us_, lock_us);
-  if (withheld_ && last_delivery_) {
-    const RecordId id = *last_delivery_;
-    const Held* held = held_.Find(id);
-    if (held != nullptr && held->since < AfterNow(-std::min(work_us / 2, kLongestWaitAloneUs))) {
-      held_.Erase(id);
-      Send({SettlementOf(id, v1::Settlement::RETURN)}, Origin::kNode);
+  if (const auto& id = last_delivery_.id(); id && last_delivery_.is_withheld()) {
+    const Held* held = held_.Find(*id);
+    const int64_t wait_us = std::min(work_us / 2, last_delivery_.longest_wait_us());
+    if (held != nullptr && held->since < AfterNow(-wait_us)) {
+      last_delivery_.OnWaitedInVain(Now());
+      held_.Erase(*id);
+      Return({*id});
     }
   }
   const std::vector<RecordId> overdue = held_.OlderThan(&Held::since, AfterNow(-work_us));
   for (const RecordId& id : overdue) {
-    ReportLost(id,
+    ReportLost(id, {.is_overdue = true},
                {ErrorCode::kFailedPrecondition,
                 "The record was not settled in time, and another worker may get it; renew it, or "
                 "raise max_work_ms."});
-    overdue_.insert(id);
   }
-  Send(SettlementsOf(overdue, v1::Settlement::RETRY), Origin::kNode);
+  LetLocksRunOut(overdue);
   if (!config.allows_renewal || renewals_ > kMaxInFlight) return;
   const TimePoint stale = AfterNow(-std::min(lock_us / 3, kLongestRenewalUs));
   const std::vector<RecordId> renewed = held_.OlderThan(&Held::locked_at, stale);
@@ -314,20 +386,19 @@ void QueueWorker::MaintainLocks() {
 
 void QueueWorker::Leave(std::optional<v1::Settlement::Outcome> outcome) {
   if (std::exchange(is_leaving_, true) || context_.queue.empty()) return;
-  Settlements unseen;
-  const auto add_unseen = [&](const auto& deliveries) {
-    for (const v1::ReceiveResponse::Delivery& one : deliveries) {
-      held_.Erase(IdOf(one));
-      unseen.push_back(SettlementOf(IdOf(one), v1::Settlement::RETURN));
-    }
-  };
-  if (withheld_) add_unseen(withheld_->deliveries);
-  add_unseen(context_.outbox.deliveries());
+  feed_.Assign({});
+  std::vector<RecordId> unseen = IdsOf(context_.outbox.deliveries());
   context_.outbox.clear_deliveries();
-  Send(std::move(unseen), Origin::kNode);
+  if (const auto& id = last_delivery_.id(); id && last_delivery_.is_withheld()) {
+    unseen.push_back(*id);
+  }
+  for (const RecordId& id : unseen) held_.Erase(id);
+  Return(unseen);
+  Return(ambiguous_);
   if (!outcome) return;
-  Send(SettlementsOf(held_.OlderThan(&HeldDeliveries::Held::since, TimePoint::max()), *outcome),
-       Origin::kNode);
+  const std::vector<RecordId> rest =
+      held_.OlderThan(&HeldDeliveries::Held::since, TimePoint::max());
+  *outcome == v1::Settlement::RETURN ? Return(rest) : LetLocksRunOut(rest);
   ++unanswered_;
   context_.shared.broker.queues().Heartbeat(
       {context_.queue, context_.worker_id, QueueHeartbeat::kLeaves},

@@ -3,12 +3,13 @@
 // the partitions' leaders. On the stream's strand.
 #pragma once
 
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "server/grpc/queues/held_deliveries.h"
+#include "server/grpc/queues/last_delivery.h"
 #include "server/grpc/queues/record_feed.h"
 
 namespace jangada::server::grpc_api {
@@ -26,8 +27,9 @@ class QueueWorker {
   void Advance();
   /// A few times a second.
   void OnTick();
-  /// No more records are sent. Those that are held get `outcome`; nullopt: their locks stay, for
-  /// the client's next stream.
+  /// No more records are sent. With RETURN those that are held are given back. With RETRY they
+  /// fail, unless the client's next stream claims them within a few seconds. With nullopt their
+  /// locks stay.
   void Leave(std::optional<v1::Settlement::Outcome> outcome);
 
   /// Why the stream must end.
@@ -44,6 +46,7 @@ class QueueWorker {
   QueueConfig Config() const;
   void Heartbeat();
   void OnAssignment(const QueueAssignment& assignment);
+  void NoteReplacedTopics();
   void OnDeliveries(RecordFeed::DeliveryBatch delivery_batch);
   void Deliver(RecordFeed::DeliveryBatch delivery_batch);
   Status HandleSettlement(const v1::Settlement& settlement, Settlements& to_send);
@@ -51,19 +54,22 @@ class QueueWorker {
   void SendToLeader(Settlements of_partition, Origin origin);
   void OnAcknowledged(const Settlements& sent, Origin origin, TimePoint sent_at,
                       const Result<Acknowledged>& answer);
-  void ReportLost(const RecordId& id, const Error& why);
+  void ReportLost(const RecordId& id, HeldDeliveries::Lost lost, const Error& why);
+  void ReportFailure(const v1::Settlement& settlement, const Error& why);
+  void Return(const std::vector<RecordId>& ids);
+  void LetLocksRunOut(const std::vector<RecordId>& ids);
   void MaintainLocks();
 
   WorkerContext& context_;
   RecordFeed feed_;
   HeldDeliveries held_;
-  /// Records that were not settled in time. They count against max_in_flight until the client
-  /// settles them, since the client may hang.
-  std::set<RecordId> overdue_;
-  /// A held record in its last delivery. It may crash its worker, or may have failed only because
-  /// another record did, so the client gets no other record at the same time.
-  std::optional<RecordId> last_delivery_;
-  std::optional<RecordFeed::DeliveryBatch> withheld_;  // until the client holds no other
+  LastDelivery last_delivery_;
+  std::map<std::string, GroupId> topic_keys_;  // as last seen
+  uint64_t metadata_version_ = 0;              // in which they were seen
+  /// Acquired, but their ids are those of unsettled records of a replaced topic. They stay locked
+  /// until the next tick, so that other records pass them.
+  std::vector<RecordId> ambiguous_;
+  TimePoint acquire_at_;  // it acquires nothing before
   QueueHeartbeat heartbeat_;
   int32_t max_in_flight_ = 1;
   int64_t max_work_us_ = 0;

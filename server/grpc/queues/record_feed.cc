@@ -52,40 +52,48 @@ RecordFeed::DeliveryBatch DeliveryBatchOf(const TopicPartition& where,
 }  // namespace
 
 void RecordFeed::Assign(const std::vector<AssignedPartitions>& assignment) {
-  std::map<TopicPartition, State> before = std::exchange(partitions_, {});
+  std::map<TopicPartition, Source> before = std::exchange(partitions_, {});
   for (const AssignedPartitions& topic : assignment) {
     for (const int32_t partition : topic.partitions) {
-      const auto known = before.find({topic.topic, partition});
-      partitions_[{topic.topic, partition}] =
-          known == before.end() ? State::kFailed : known->second;
+      partitions_[{topic.topic, partition}] = std::move(before[{topic.topic, partition}]);
     }
   }
   OnTick();
 }
 
 void RecordFeed::OnTick() {
-  for (const auto& [where, state] : partitions_) {
-    if (state == State::kFailed) Watch(where);
+  for (const auto& [where, source] : partitions_) {
+    if (source.state != State::kFailed) continue;
+    source.wait == nullptr ? WaitInLine(where) : Watch(where);
   }
 }
 
 void RecordFeed::Set(const TopicPartition& where, State state) {
-  const auto found = partitions_.find(where);
-  if (found == partitions_.end()) return;
-  found->second = state;
-  if (state == State::kHasRecords && std::ranges::count(ready_partitions_, where) == 0)
-    ready_partitions_.push_back(where);
+  Source& source = partitions_.at(where);
+  source.state = state;
+  if (state != State::kHasRecords) return;
+  source.wait.reset();
+  if (std::ranges::count(ready_partitions_, where) == 0) ready_partitions_.push_back(where);
+}
+
+void RecordFeed::WaitInLine(const TopicPartition& where) {
+  Source& source = partitions_.at(where);
+  source.state = State::kWatched;
+  source.wait = std::make_unique<Wait>();
+  source.wait->place.emplace(
+      context_.shared.watch_lines, context_.queue, where,
+      context_.OnStrand<>(source.wait->lifetime.Guard([this, where] { Watch(where); })));
 }
 
 void RecordFeed::Watch(const TopicPartition& where) {
-  if (!partitions_.contains(where) || context_.scope.cancellation->cancelled()) return;
-  Set(where, State::kWatched);
-  context_.leaders.Watch(
-      context_.WorkerAt(where),
-      context_.OnStrand<Result<bool>>([this, where](const Result<bool>& has_records) {
-        if (has_records.ok() && !*has_records) return Watch(where);
-        Set(where, has_records.ok() ? State::kHasRecords : State::kFailed);
-      }));
+  Source& source = partitions_.at(where);
+  source.state = State::kWatched;
+  const auto on_watched = [this, where](const Result<bool>& has_records) {
+    if (has_records.ok() && !*has_records) return Watch(where);
+    Set(where, has_records.ok() ? State::kHasRecords : State::kFailed);
+  };
+  context_.leaders.Watch(context_.WorkerAt(where),
+                         context_.OnStrand<Result<bool>>(source.wait->lifetime.Guard(on_watched)));
 }
 
 void RecordFeed::Acquire(int32_t room) {
@@ -102,26 +110,33 @@ void RecordFeed::Acquire(int32_t room) {
   }
   const TopicPartition where = std::move(ready_partitions_.front());
   ready_partitions_.pop_front();
+  const GroupId topic_key = context_.KeyOfTopic(where.topic).value_or(GroupId());
   context_.leaders.Acquire(
       context_.WorkerAt(where), room,
-      context_.OnStrand<Result<AcquiredRecords>>(
-          [this, where, hold](auto acquired) { OnAcquired(where, std::move(acquired), hold); }));
+      context_.OnStrand<Result<AcquiredRecords>>([this, where, topic_key, hold](auto acquired) {
+        OnAcquired(where, topic_key, std::move(acquired), hold);
+      }));
 }
 
-void RecordFeed::OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired,
-                            const BusyMark::Hold& hold) {
-  if (!acquired.ok() || acquired->has_more) {
-    Set(where, acquired.ok() ? State::kHasRecords : State::kFailed);
-  } else {
-    Watch(where);
+void RecordFeed::OnAcquired(const TopicPartition& where, GroupId topic_key,
+                            Result<AcquiredRecords> acquired, const BusyMark::Hold& hold) {
+  const auto source = partitions_.find(where);
+  // It may have been taken away meanwhile, or even assigned again.
+  if (source != partitions_.end() && source->second.wait == nullptr) {
+    if (!acquired.ok() || acquired->has_more) {
+      Set(where, acquired.ok() ? State::kHasRecords : State::kFailed);
+    } else {
+      WaitInLine(where);
+    }
   }
   if (!acquired.ok() || acquired->ranges.empty()) return hold.Release();
   const bool is_costly = IsCostlyToServe(acquired->batches, v1::RECORD_FORMAT_RECORDS);
   size_t stored_bytes = 0;
   for (const FetchedBatch& batch : acquired->batches) stored_bytes += batch.bytes.size();
-  auto on_decoded =
-      context_.OnStrand<DeliveryBatch>([this, stored_bytes, hold](DeliveryBatch delivery_batch) {
+  auto on_decoded = context_.OnStrand<DeliveryBatch>(
+      [this, topic_key, stored_bytes, hold](DeliveryBatch delivery_batch) {
         hold.Release();
+        delivery_batch.topic_key = topic_key;
         context_.pacer.Charge(std::min(stored_bytes, delivery_batch.bytes));
         on_deliveries_(std::move(delivery_batch));
       });

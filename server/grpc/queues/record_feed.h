@@ -1,14 +1,17 @@
 // RecordFeed: acquires records for one worker from its partitions. It asks one partition at a time,
-// so it never acquires more than the worker has room for, and it watches the partitions that are
-// empty. On the stream's strand.
+// so it never acquires more than the worker has room for. For the partitions that are empty it
+// waits in the node's WatchLines. On the stream's strand.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/busy_mark.h"
+#include "base/lifetime.h"
 #include "server/grpc/queues/held_deliveries.h"
 #include "server/grpc/queues/worker_context.h"
 
@@ -19,6 +22,7 @@ class RecordFeed {
   struct DeliveryBatch {
     google::protobuf::RepeatedPtrField<v1::ReceiveResponse::Delivery> deliveries = {};
     std::vector<RecordId> unreadable = {};  // acquired, but not convertible to v1::Record
+    GroupId topic_key = {};  // of the topic that had the name when the records were asked for
     bool is_suspect = false;
     size_t bytes = 0;
   };
@@ -27,6 +31,7 @@ class RecordFeed {
   RecordFeed(WorkerContext& context, std::function<void(DeliveryBatch)> on_deliveries)
       : context_(context), on_deliveries_(std::move(on_deliveries)) {}
 
+  /// REQUIRES: the last assignment is empty, and is made before the stream finishes.
   void Assign(const std::vector<AssignedPartitions>& assignment);
   /// Acquires up to `room` records, unless a request is under way, the quota is used up, or no
   /// partition has records.
@@ -37,15 +42,25 @@ class RecordFeed {
 
  private:
   enum class State : uint8_t { kHasRecords, kWatched, kFailed };
+  struct Wait {
+    Lifetime lifetime;
+    std::optional<WatchLines::Place> place;
+  };
+  struct Source {
+    State state = State::kFailed;
+    std::unique_ptr<Wait> wait = {};  // it stays first in its line while its watches fail
+  };
 
+  void WaitInLine(const TopicPartition& where);
+  /// REQUIRES: the worker is the first in the partition's line.
   void Watch(const TopicPartition& where);
   void Set(const TopicPartition& where, State state);
-  void OnAcquired(const TopicPartition& where, Result<AcquiredRecords> acquired,
+  void OnAcquired(const TopicPartition& where, GroupId topic_key, Result<AcquiredRecords> acquired,
                   const BusyMark::Hold& hold);
 
   WorkerContext& context_;
   const std::function<void(DeliveryBatch)> on_deliveries_;
-  std::map<TopicPartition, State> partitions_;
+  std::map<TopicPartition, Source> partitions_;
   std::deque<TopicPartition> ready_partitions_;  // round robin; may hold stale entries
   BusyMark acquiring_;                           // or pausing for the quota
 };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,11 @@ struct WorkerContext {
     };
   }
   QueueWorkerRef WorkerAt(const TopicPartition& where) const { return {queue, worker_id, where}; }
+  /// Tells a topic from an earlier one of its name. nullopt: there is none at present.
+  std::optional<GroupId> KeyOfTopic(const std::string& name) const {
+    const auto topic = shared.broker.metadata()->FindTopic(name);
+    return topic == nullptr ? std::nullopt : std::optional(KeyOf(*topic));
+  }
 
   ServiceContext& shared;
   const Admission& admission;
@@ -37,7 +43,7 @@ struct WorkerContext {
   const QuotaPacer pacer{shared, admission, scope, quotas::Direction::kFetch};
   std::string queue;
   std::string worker_id;
-  /// The next response, and the share of the memory budget that its records take.
+  /// What is to be sent, and the share of the memory budget that its records take.
   v1::ReceiveResponse outbox;
   AnswerBudget::Share outbox_share;
 };

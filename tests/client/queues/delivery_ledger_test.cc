@@ -110,12 +110,12 @@ TEST_F(DeliveryLedgerTest, AnEarlierDeliveryCannotSettleALaterOne) {
   EXPECT_EQ(Sent(), "accept 1, ");
 }
 
-TEST_F(DeliveryLedgerTest, AnUnseenRecordThatIsLostKeepsItsRoomUntilTheProgramAsksForMore) {
-  Deliver(1);
-  ledger_.OnLost(At(1), NotHeld().error);
-  EXPECT_EQ(Sent(), "");
+TEST_F(DeliveryLedgerTest, AnUnseenRecordThatIsLostIsReturnedAtOnceAndASeenOneIsNot) {
+  See(1);
+  Deliver(2);
+  for (const int64_t offset : {1, 2}) ledger_.OnLost(At(offset), NotHeld().error);
+  EXPECT_EQ(Sent(), "return 2, ");
   EXPECT_FALSE(ledger_.HandOut());
-  EXPECT_EQ(Sent(), "return 1, ");
 }
 
 }  // namespace
