@@ -178,8 +178,10 @@ void LocalQueues::CheckIsEmpty(const std::string& queue, Callback<Status> done) 
   if (!IsQueue(*broker().metadata(), queue)) return done({});
   Survey(queue, [queue, done = std::move(done)](const QueueSurvey& survey) mutable {
     if (!survey.member_counts.contains(queue)) {
-      return done(Error{ErrorCode::kUnavailable,
-                        "the coordinator of queue '" + queue + "' does not answer; try again"});
+      return done(Error{
+          ErrorCode::kUnavailable,
+          "the coordinator of queue '" + queue +
+              "' does not answer, or has just moved and does not know its workers yet; try again"});
     }
     if (survey.members.empty()) {
       const auto owes_letters = [](const QueueBacklog& one) { return one.dying > 0; };

@@ -30,14 +30,33 @@ QueueAssignment RefusalOfBinding(const Error& error) {
 
 }  // namespace
 
-bool QueueCoordinator::Coordinates(const std::string& queue) const {
-  const std::optional<GroupId> shard = OffsetsShardOf(*broker().metadata(), queue);
-  const auto leader = shard ? router_.context().leaders.Find(*shard) : std::nullopt;
-  return leader && leader->leader == broker().self();
+const QueueCoordinator::Tenure* QueueCoordinator::TenureFor(const std::string& queue) {
+  const ClusterMetadataPtr metadata = broker().metadata();
+  const std::optional<GroupId> shard = OffsetsShardOf(*metadata, queue);
+  if (!shard) return nullptr;
+  const auto leader = router_.context().leaders.Find(*shard);
+  if (!leader || leader->leader != broker().self()) return nullptr;
+  Tenure& tenure = tenures_[*shard];
+  if (tenure.term == leader->term) return &tenure;
+  tenure = {leader->term, router_.home().NowUs()};
+  if (metadata->queues == nullptr) return &tenure;
+  for (const auto& [name, info] : metadata->queues->by_name) {
+    if (info->exists && OffsetsShardOf(*metadata, name) == shard) tenure.inherited.insert(name);
+  }
+  return &tenure;
+}
+
+/// The roster is not replicated. A new coordinator learns of each worker by its next heartbeat.
+bool QueueCoordinator::KnowsAllWorkers(const Tenure& tenure, const QueueInfo& queue) const {
+  constexpr int64_t kLateHeartbeatMs = 3'000;
+  const int64_t wait_ms = std::min(queue.config.heartbeat_interval_ms + kLateHeartbeatMs,
+                                   queue.config.session_timeout_ms);
+  return !tenure.inherited.contains(queue.name) ||
+         router_.home().NowUs() - tenure.noticed_us >= wait_ms * 1000;
 }
 
 void QueueCoordinator::Heartbeat(QueueHeartbeat request, Callback<QueueAssignment> done) {
-  if (!Coordinates(request.queue)) return done({GroupError::kNotCoordinator});
+  if (TenureFor(request.queue) == nullptr) return done({GroupError::kNotCoordinator});
   roster_.Expire(router_.home().NowUs());
   if (request.epoch == QueueHeartbeat::kLeaves) {
     roster_.Remove(request.queue, request.member);
@@ -79,7 +98,10 @@ void QueueCoordinator::Bind(Call call) {
                      .date_ms = broker().DateMs(),
                      .start_ms = request.start_ms};
   if (request.by_grpc) {
-    change.configs = {{kQueueStartKey, "earliest"}, {kQueueIsolationKey, "read_committed"}};
+    change.configs = {{kQueueStartKey, "earliest"},
+                      {kQueueIsolationKey, "read_committed"},
+                      {"share.retry.backoff.ms", "10000"},  // five attempts span 150 s
+                      {"share.deliver.at.enable", "true"}};
   }
   auto on_bound = [this, topics = change.topics,
                    call = std::move(call)](const Status& bound) mutable {
@@ -117,8 +139,12 @@ void QueueCoordinator::AddMembers(const std::string& queue, QueueSurvey& survey)
   if (metadata->queues == nullptr) return;
   roster_.Expire(router_.home().NowUs());
   for (const auto& [name, info] : metadata->queues->by_name) {
-    if ((!queue.empty() && name != queue) || !info->exists || !Coordinates(name)) continue;
-    survey.member_counts[name] = static_cast<int32_t>(roster_.CountMembers(name));
+    if ((!queue.empty() && name != queue) || !info->exists) continue;
+    const Tenure* tenure = TenureFor(name);
+    if (tenure == nullptr) continue;
+    const size_t members = roster_.CountMembers(name);
+    if (!queue.empty() && members == 0 && !KnowsAllWorkers(*tenure, *info)) continue;
+    survey.member_counts[name] = static_cast<int32_t>(members);
     if (!queue.empty()) survey.members = roster_.Members(*info, *metadata);
   }
 }

@@ -2,6 +2,8 @@
 // first that names a topic has the controller bind the queue to it. On the router's home().
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,7 +17,8 @@ class QueueCoordinator {
   explicit QueueCoordinator(QueueRouter& router) : router_(router) {}
 
   void Heartbeat(QueueHeartbeat request, Callback<QueueAssignment> done);
-  /// Sets the members and their counts. `queue`: empty for all.
+  /// Sets the members and their counts. `queue`: empty for all. A single queue gets no count while
+  /// it seems to have no workers, and some may not have found this coordinator yet.
   void AddMembers(const std::string& queue, QueueSurvey& survey);
 
  private:
@@ -24,8 +27,17 @@ class QueueCoordinator {
     Callback<QueueAssignment> done;
   };
 
+  /// A term in which this node leads a shard of groups.
+  struct Tenure {
+    raft::Term term = 0;
+    int64_t noticed_us = 0;
+    std::set<std::string> inherited = {};  // the shard's queues at that time
+  };
+
   Broker& broker() const { return router_.context().broker; }
-  bool Coordinates(const std::string& queue) const;
+  /// nullptr: this node does not coordinate the queue.
+  const Tenure* TenureFor(const std::string& queue);
+  bool KnowsAllWorkers(const Tenure& tenure, const QueueInfo& queue) const;
   void CheckNameIsFree(Call call);
   void Bind(Call call);
   void AwaitOpen(Call call, const std::vector<std::string>& topics);
@@ -33,6 +45,7 @@ class QueueCoordinator {
 
   QueueRouter& router_;
   groups::QueueRoster roster_;
+  std::map<GroupId, Tenure> tenures_;
 };
 
 }  // namespace jangada::server

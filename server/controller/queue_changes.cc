@@ -14,14 +14,27 @@ Error NoRoomForQueue(const std::string& limit, const quotas::UserShares& shares)
           limit + shares.LargestHolder() + "; delete unused ones with `jangada queue delete`"};
 }
 
-Status CheckRoomInTopics(const ClusterMetadata& metadata, const QueueInfo& queue,
-                         const std::vector<std::string>& names) {
+quotas::UserShares QueuedPartitions(const ClusterMetadata& metadata) {
   quotas::UserShares partitions;
   for (const auto& [key, reader] : metadata.queues->by_topic) {
     if (const auto topic = metadata.FindTopicOfGroup(key)) {
       partitions.Add(reader->owner, topic->partitions.size());
     }
   }
+  return partitions;
+}
+
+Status AddQueuedPartitions(const std::string& owner, size_t count, quotas::UserShares& partitions) {
+  if (partitions.RoomOf(owner, kMaxQueuedPartitions) < count) {
+    return NoRoomForQueue("queues may read 50,000 partitions in all", partitions);
+  }
+  partitions.Add(owner, count);
+  return {};
+}
+
+Status CheckRoomInTopics(const ClusterMetadata& metadata, const QueueInfo& queue,
+                         const std::vector<std::string>& names) {
+  quotas::UserShares partitions = QueuedPartitions(metadata);
   for (const std::string& name : names) {
     const auto topic = metadata.FindTopic(name);
     if (topic == nullptr || queue.topics.contains(KeyOf(*topic))) continue;
@@ -31,10 +44,7 @@ Status CheckRoomInTopics(const ClusterMetadata& metadata, const QueueInfo& queue
     if (readers.RoomOf(queue.owner, kMaxQueuesOfTopic) == 0) {
       return NoRoomForQueue("topic '" + name + "' has its 64 queues", readers);
     }
-    if (partitions.RoomOf(queue.owner, kMaxQueuedPartitions) < topic->partitions.size()) {
-      return NoRoomForQueue("queues may read 50,000 partitions in all", partitions);
-    }
-    partitions.Add(queue.owner, topic->partitions.size());
+    TRY(AddQueuedPartitions(queue.owner, topic->partitions.size(), partitions));
   }
   return {};
 }
@@ -81,6 +91,15 @@ Status CheckQueueLimits(const ClusterMetadata& metadata, const QueueChange& chan
     return NoRoomForQueue("the cluster has its 1,000 queues", queues);
   }
   return CheckRoomInTopics(metadata, {.name = change.name, .owner = change.owner}, change.topics);
+}
+
+Status CheckQueuesMayGrow(const ClusterMetadata& metadata, const TopicInfo& topic, size_t added) {
+  if (metadata.queues == nullptr) return {};
+  quotas::UserShares partitions = QueuedPartitions(metadata);
+  auto [reader, end] = metadata.queues->by_topic.equal_range(KeyOf(topic));
+  for (; reader != end; ++reader)
+    TRY(AddQueuedPartitions(reader->second->owner, added, partitions));
+  return {};
 }
 
 Status ApplyQueueChange(const QueueChange& change, ClusterMetadata* metadata) {

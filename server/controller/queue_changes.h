@@ -16,6 +16,9 @@ inline constexpr size_t kMaxQueuedPartitions = 50'000;
 /// kFailedPrecondition: the change would pass one of the limits.
 Status CheckQueueLimits(const ClusterMetadata& metadata, const QueueChange& change);
 
+/// kFailedPrecondition: the queues that read the topic have no room for so many more partitions.
+Status CheckQueuesMayGrow(const ClusterMetadata& metadata, const TopicInfo& topic, size_t added);
+
 /// An error leaves the metadata as it was.
 Status ApplyQueueChange(const QueueChange& change, ClusterMetadata* metadata);
 

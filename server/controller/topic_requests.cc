@@ -10,6 +10,7 @@
 #include "server/controller/controller_leader.h"
 #include "server/controller/nodes.h"
 #include "server/controller/placement.h"
+#include "server/controller/queue_changes.h"
 #include "server/controller/trash.h"
 
 namespace jangada::server {
@@ -237,6 +238,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
                    " partitions");
   }
   TRY(CheckRoomFor(static_cast<size_t>(request.total - present)));
+  TRY(CheckQueuesMayGrow(metadata(), *topic, static_cast<size_t>(request.total - present)));
   record::AddPartitions body;
   body.topic = topic->name;
   body.topic_id = topic->id;

@@ -20,7 +20,7 @@ from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
 
 QUEUE = "chaos-workers"
 SETTINGS = {"errors.deadletterqueue.topic.name": LETTERS, "errors.deadletterqueue.copy.record.enable": "true",
-            "share.deliver.at.enable": "true", "share.record.lock.duration.ms": "10000"}
+            "share.deliver.at.enable": "true", "share.record.lock.duration.ms": "10000", "share.retry.backoff.ms": "0"}
 WORKER_SECONDS = (5, 40)  # how long a worker stays
 IN_FLIGHT = 20
 WEIGHTS = {AcknowledgeType.ACCEPT: 12, AcknowledgeType.RELEASE: 7, AcknowledgeType.REJECT: 1}

@@ -16,7 +16,7 @@ target_compile_definitions(bootstrap_node_test PRIVATE JANGADA_SOURCE_DIR="${CMA
 jangada_test(grpc_groups_test SOURCES grpc_groups_test.cc LIBS jangada_integration jangada_proto
   PRECOMPILED jangada_grpc_test_headers TIMEOUT 240 LABELS integration)
 jangada_test(library_test SOURCES group_consumer_test.cc library_test.cc LIBS jangada_integration TIMEOUT 240 LABELS integration)
-jangada_test(queue_worker_test SOURCES queue_worker_test.cc LIBS jangada_integration TIMEOUT 240 LABELS integration)
+jangada_test(queue_worker_test SOURCES queue_worker_test.cc LIBS jangada_integration jangada_proto TIMEOUT 240 LABELS integration)
 target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # The command line as people and scripts use it, and what the cluster answers to mistakes.

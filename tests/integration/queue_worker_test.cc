@@ -8,6 +8,7 @@
 #include <future>
 #include <set>
 
+#include "client/admin/queues.h"
 #include "tests/integration/library_fixture.h"
 
 namespace jangada::integration {
@@ -39,6 +40,13 @@ class QueueWorkerTest : public LibraryTest {
     options.queue = name_;
     if (options.topics.empty()) options.topics = {name_};
     return *QueueWorker::Make(*client_, std::move(options));
+  }
+
+  void RetryWithoutBackoff() {
+    v1::AlterQueueRequest request;
+    request.set_queue(name_);
+    (*request.mutable_set())["share.retry.backoff.ms"] = "0";
+    ASSERT_TRUE((client::QueueCalls{*client_, kCallMs}.Alter(request).ok()));
   }
 
   void AwaitWarning(const std::string& words) {
@@ -74,6 +82,7 @@ TEST_F(QueueWorkerTest, EachSettlementDecidesWhetherAndWhenItsRecordComesAgain) 
 }
 
 TEST_F(QueueWorkerTest, ItsEndCostsADeliveryOnlyOfTheRecordsThatTheProgramHasSeen) {
+  RetryWithoutBackoff();
   for (const char* value : {"seen", "unseen"}) Write(name_, 0, value);
   EXPECT_EQ(Named(Take(*Hire({.max_in_flight = 2}))), "seen#1");
   const auto worker = Hire({.max_in_flight = 2});
@@ -82,6 +91,7 @@ TEST_F(QueueWorkerTest, ItsEndCostsADeliveryOnlyOfTheRecordsThatTheProgramHasSee
 }
 
 TEST_F(QueueWorkerTest, ItWarnsOfAMissingTopicAndOfARecordThatItHeldTooLong) {
+  RetryWithoutBackoff();
   const auto worker = Hire({.topics = {name_, "later"}, .max_work_ms = 1});
   Write(name_, 0, "slow");
   const QueueDelivery one = Take(*worker);

@@ -49,7 +49,7 @@ DELIVERY_LIMIT = 5
 JOBS = ("accept",) * 16 + ("retry", "retry", "reject", "fail")  # in turn
 SETTINGS = {"share.auto.offset.reset": "earliest", "share.delivery.count.limit": str(DELIVERY_LIMIT),
             "share.record.lock.duration.ms": "5000", "share.heartbeat.interval.ms": "1000",
-            "share.session.timeout.ms": "10000"}
+            "share.session.timeout.ms": "10000", "share.retry.backoff.ms": "0"}
 
 Place = tuple[int, int]  # a partition and an offset
 

@@ -23,6 +23,7 @@ from tests.packages.python_support import SMALL, WAIT
 from tests.packages.support import ROOT, ClosedCluster, Cluster, wait_until
 
 LOCK = "share.record.lock.duration.ms"
+BACKOFF = "share.retry.backoff.ms"
 
 
 class WorkerCase(unittest.TestCase):
@@ -34,6 +35,7 @@ class WorkerCase(unittest.TestCase):
         self.client = self.enterContext(Client(self.cluster.address(1), timeout=WAIT))
         self.name = self.id().rpartition(".")[2]
         self.create_topic()
+        self.client.alter_queue(self.name, {BACKOFF: 0})
 
     def create_topic(self) -> None:
         self.client.create_topic(self.name)
@@ -155,20 +157,6 @@ class OneNodeTest(WorkerCase):
             renewed.ack().result(WAIT)
         self.assertRegex(" ".join(logged.output), "has lost the record at offset 0.*may deliver the record at offset 0")
 
-    def test_a_last_delivery_is_alone_with_its_worker_however_long_the_jobs_take(self) -> None:
-        self.client.alter_queue(self.name, {"share.delivery.count.limit": 2})
-        self.write("slow", "failing")
-        worker = self.worker(max_in_flight=4)
-        slow = self.take(worker, b"slow")
-        self.take(worker, b"failing").retry().result(WAIT)
-        self.assertIsNone(worker.poll(6))
-        slow.ack()
-        last = self.take(worker, b"failing", 2)
-        self.write("next")
-        self.assertIsNone(worker.poll(1))
-        last.ack()
-        self.take(worker, b"next").ack()
-
     def test_threads_share_a_worker_and_hold_no_more_than_it_allows(self) -> None:
         self.write(*map(str, range(200)))
         worker, all_hold = self.worker(max_in_flight=4, value_deserializer=int), threading.Barrier(4)
@@ -243,6 +231,7 @@ class OneNodeTest(WorkerCase):
         self.expect(waiting=0, in_flight=0, dead=0)
 
     def test_a_queue_is_created_altered_described_and_deleted(self) -> None:
+        self.client.alter_queue(self.name, {BACKOFF: None})  # without settings the queue is unknown
         self.write("before")
         self.refused("UNKNOWN_TOPIC", lambda: self.client.create_queue(self.name, "nowhere", configs={LOCK: 5000}))
         self.refused("NOT_FOUND", lambda: self.client.describe_queue(self.name))
@@ -309,6 +298,16 @@ class FailureTest(WorkerCase):
         wait_until(lambda: time.monotonic() > until, WAIT, "the end of the first lock", 0.1)
         self.assertFalse(job.lost)
         self.assertEqual(len(self.client.describe_queue(self.name).workers), 1)
+        job.ack().result(WAIT)
+
+    def test_a_connection_that_breaks_costs_no_delivery_if_the_worker_comes_back(self) -> None:
+        self.write("seen", "unseen")
+        job = self.take(worker := self.worker(self.at_node_3(), max_in_flight=2), b"seen")
+        self.expect(in_flight=2)
+        stream = worker._receiver._stream
+        self.cluster.links[3].cut()
+        wait_until(lambda: worker._receiver._stream not in (stream, None), WAIT, "the next stream")
+        self.take(worker, b"unseen").ack().result(WAIT)
         job.ack().result(WAIT)
 
     def test_a_settlement_at_a_node_that_hangs_is_sent_again(self) -> None:

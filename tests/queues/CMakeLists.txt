@@ -1,6 +1,6 @@
 # Queues on real nodes, through a stock client and through the Python package.
 foreach(test_with_file share_groups_test=share_groups_test.py many_delays_test=many_delays.py
-    queues_page_test=../docs/queues_page_test.py)
+    queue_workers_test=workers_test.py queues_page_test=../docs/queues_page_test.py)
   string(REPLACE "=" ";" test_with_file ${test_with_file})
   list(GET test_with_file 0 test)
   list(GET test_with_file 1 file)

@@ -102,7 +102,7 @@ def main():
     with Cluster(settings=["groups.partitions=1"]) as cluster, jangada.Client(cluster.addresses()) as client:
         cluster.run("wait", "--ready", "--timeout", str(PATIENCE), timeout=PATIENCE + 5)
         client.create_topic(JOBS, partitions=1)
-        client.create_queue(JOBS, JOBS, configs={"share.deliver.at.enable": True, "share.delivery.count.limit": 25})
+        client.create_queue(JOBS, JOBS, configs={"share.retry.backoff.ms": 0, "share.delivery.count.limit": 25})
         dates = produce(cluster, options.ordinary, options.delayed)
         print(f"with all jobs written, the largest node has {peak_mib(cluster)} MiB")
         killer = Killer(cluster, options.kills, max(dates.values()) / 1000 - time.time())

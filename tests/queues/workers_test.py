@@ -1,0 +1,193 @@
+"""gRPC workers on real nodes: what one job, a replaced topic, idle workers and operators do to the others."""
+
+import queue
+import unittest
+from datetime import timedelta
+from typing import Any
+
+import grpc
+import jangada
+from jangada import JangadaError, Job, Message, Worker
+from jangada.v1 import queue_pb2, queue_pb2_grpc
+
+from tests.fixture.local_cluster import Cluster, wait_until
+
+PATIENCE = 60
+SMALL = ["shards=1", "groups.partitions=1"]
+BACKOFF = "share.retry.backoff.ms"
+HEARTBEAT = "share.heartbeat.interval.ms"
+TWO_QUICK_DELIVERIES = {"share.delivery.count.limit": 2, BACKOFF: 0}
+
+
+class WorkersCase(unittest.TestCase):
+    """Each test has a topic and a queue, both called `name`."""
+
+    cluster: Cluster
+
+    def setUp(self) -> None:
+        self.client = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=PATIENCE))
+        self.name = self.id().rpartition(".")[2]
+
+    def create(self, settings: dict[str, int] | None = None, partitions: int = 1) -> None:
+        self.client.create_topic(self.name, partitions=partitions)
+        self.client.create_queue(self.name, self.name, configs=settings)
+
+    def write(self, *values: str) -> None:
+        self.client.produce_many(self.name, [Message(value) for value in values])
+
+    def worker(self, **options: Any) -> Worker[Any, Any]:
+        return self.enterContext(Worker(self.client, self.name, self.name, **options))
+
+    def take(self, worker: Worker[Any, Any], value: bytes, delivery_count: int = 1) -> Job[Any, Any]:
+        job = worker.poll(PATIENCE)
+        assert job, f"{value!r} has not come"
+        self.assertEqual((job.value, job.delivery_count), (value, delivery_count))
+        return job
+
+    def subscribe(self, max_in_flight: int = 1) -> Any:
+        """The responses of node 1 to a worker of generated code, with gRPC's default limits."""
+        channel = self.enterContext(grpc.insecure_channel(self.cluster.address(1), [("grpc.enable_http_proxy", 0)]))
+        requests: queue.SimpleQueue[queue_pb2.ReceiveRequest | None] = queue.SimpleQueue()
+        requests.put(queue_pb2.ReceiveRequest(subscribe=queue_pb2.ReceiveRequest.Subscribe(
+            queue=self.name, topics=[self.name], max_in_flight=max_in_flight)))
+        self.addCleanup(requests.put, None)
+        return queue_pb2_grpc.QueueStub(channel).Receive(iter(requests.get, None), timeout=2 * PATIENCE)
+
+    @staticmethod
+    def next_deliveries(responses: Any) -> Any:
+        return next(response.deliveries for response in responses if response.deliveries)
+
+
+class OneNodeTest(WorkersCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, settings=SMALL))
+
+    def test_a_job_that_was_retried_has_its_last_delivery_beside_others(self) -> None:
+        self.create(TWO_QUICK_DELIVERIES)
+        self.write("slow", "failing")
+        worker = self.worker(max_in_flight=4)
+        slow = self.take(worker, b"slow")
+        self.take(worker, b"failing").retry()
+        last = self.take(worker, b"failing", 2)
+        self.write("next")
+        for job in (self.take(worker, b"next"), last, slow):
+            job.ack().result(PATIENCE)
+
+    def test_new_jobs_pass_a_suspect_whose_last_delivery_is_alone_with_its_worker(self) -> None:
+        self.create(TWO_QUICK_DELIVERIES)
+        self.write("suspect")
+        self.next_deliveries(crashing := self.subscribe())
+        self.write("slow")
+        worker = self.worker(max_in_flight=4)
+        slow = self.take(worker, b"slow")
+        crashing.cancel()
+        self.assertIsNone(worker.poll(4))  # the lock runs out meanwhile
+        for value in ("passes", "passes too"):
+            self.write(value)
+            self.take(worker, value.encode()).ack().result(PATIENCE)
+        slow.ack()
+        last = self.take(worker, b"suspect", 2)
+        self.write("next")
+        self.assertIsNone(worker.poll(0.5))
+        last.ack()
+        self.take(worker, b"next").ack()
+
+    def test_a_job_that_waits_too_long_in_its_worker_loses_no_delivery(self) -> None:
+        self.create({BACKOFF: 0})
+        self.write("seen", "unseen")
+        with self.assertLogs("jangada"):
+            hung = self.worker(max_in_flight=2, max_work_time=1)
+            seen = self.take(hung, b"seen")
+            other = self.worker(max_in_flight=2)
+            self.assertIsNone(other.poll(0))
+            wait_until(lambda: seen.lost, PATIENCE, "the time to be up")
+            hung.close()
+        jobs = [other.poll(PATIENCE) for _ in range(2)]
+        self.assertCountEqual([(job.value, job.delivery_count) for job in jobs if job], [(b"seen", 2), (b"unseen", 1)])
+        for job in filter(None, jobs):
+            job.ack()
+
+    def test_messages_fit_the_default_limit_and_a_larger_record_travels_alone(self) -> None:
+        self.create()
+        sizes = [20_000] * 300 + [3_900_000] + [20_000] * 10
+        with jangada.Producer(self.client, compression="gzip", batch_bytes=4 << 20, linger=1) as producer:
+            for size in sizes:
+                producer.send(self.name, "x" * size)
+        responses = self.subscribe(max_in_flight=len(sizes))
+        messages: list[list[int]] = []
+        while sum(map(len, messages)) < len(sizes):
+            messages.append([len(one.record.value) for one in self.next_deliveries(responses)])
+        self.assertEqual([size for message in messages for size in message], sizes)
+        self.assertIn([3_900_000], messages)
+
+    def test_the_ack_of_an_old_job_accepts_no_job_of_a_topic_that_was_created_again(self) -> None:
+        self.create({HEARTBEAT: 100})
+        self.write("old")
+        worker = self.worker(max_in_flight=2)
+        old = self.take(worker, b"old")
+        with self.assertLogs("jangada"):
+            self.client.delete_topic(self.name)
+            self.client.create_topic(self.name)
+            self.write("same offset", "next offset")
+            self.take(worker, b"next offset").ack().result(PATIENCE)
+            self.assertRaisesRegex(JangadaError, "another topic has its name", old.ack().result, PATIENCE)
+        self.assertTrue(old.lost)
+        self.take(worker, b"same offset").ack().result(PATIENCE)
+
+    def test_a_new_queue_backs_off_and_heeds_dates_unless_it_was_told_otherwise(self) -> None:
+        self.client.create_topic(self.name)
+        self.client.produce(self.name, "tomorrow", headers=jangada.deliver_at(timedelta(days=1)))
+        self.write("failing")
+        self.take(self.worker(), b"failing").retry().result(PATIENCE)
+        described = self.client.describe_queue(self.name)
+        self.assertEqual((described.delayed, described.configs[BACKOFF]), (2, "10000"))
+        self.client.create_queue("eager", self.name, configs={BACKOFF: 0})
+        self.client.create_queue("eager", self.name)
+        self.assertEqual(self.client.describe_queue("eager").configs[BACKOFF], "0")
+
+    def test_a_topic_does_not_grow_beyond_the_partitions_that_queues_may_read(self) -> None:
+        self.client.create_topic(self.name)
+        for number in range(64):
+            self.client.create_queue(f"{self.name}-{number}", self.name)
+        with self.assertRaisesRegex(RuntimeError, "queues may read 50,000 partitions in all"):
+            self.cluster.run("topic", "alter", self.name, "--partitions", "782", "--yes")
+        self.cluster.run("topic", "alter", self.name, "--partitions", "2", "--yes")
+
+
+class ThreeNodesTest(WorkersCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(settings=SMALL))
+        cls.cluster.run("wait", "--ready", "--timeout", str(PATIENCE), timeout=PATIENCE + 5)
+
+    def test_the_idle_workers_of_a_node_share_one_call_at_each_leader_and_all_get_jobs(self) -> None:
+        workers = 20
+        self.cluster.run("topic", "create", self.name, "--assignment", "2", "--timeout", str(PATIENCE))
+        streams = [self.subscribe() for _ in range(workers + 1)]
+        for stream in streams:
+            next(stream)
+        streams.pop(0).cancel()  # another takes its place in the line
+
+        def open_calls() -> float:
+            return self.cluster.metric('jangada_grpc_open_calls(?=.*method="Acquire")')
+        wait_until(lambda: open_calls() == 1, PATIENCE, "a single call that waits for records", 0.1)
+        self.write(*map(str, range(workers)))
+        self.assertCountEqual([self.next_deliveries(stream)[0].record.offset for stream in streams], range(workers))
+
+    def test_a_queue_is_not_deleted_under_a_worker_that_its_new_coordinator_has_not_heard(self) -> None:
+        self.create({HEARTBEAT: 2000})
+        self.write("job")
+        worker = self.worker()
+        self.take(worker, b"job").ack().result(PATIENCE)
+        coordinator = str(self.cluster.wait_for_leaders("__consumer_offsets", 1)[0])
+        self.cluster.run("node", "drain", coordinator, "--timeout", str(PATIENCE))
+        self.addCleanup(self.cluster.run, "node", "undrain", coordinator)
+        delete = ("queue", "delete", self.name, "--yes", "--timeout", str(PATIENCE))
+        self.assertRaisesRegex(RuntimeError, "has workers", self.cluster.run, *delete)
+        worker.close()
+        self.cluster.run(*delete)
+
+
+if __name__ == "__main__":
+    unittest.main()
