@@ -122,6 +122,30 @@ class ShareGroupsTest(unittest.TestCase):
         with self.assertRaisesRegex(KafkaException, "TOPIC_AUTHORIZATION_FAILED"):
             self.configure("hers", {LETTERS: "his"}, alice)
 
+    def test_a_fetch_that_waits_delivers_nothing_after_a_deny(self):
+        self.prepare("revoked")
+        bob = self.cluster.user("bob")
+        self.cluster.allow(bob, "--consumer", "--topic", "revoked", "--group", "revoked")
+        self.produce("revoked", ["before"])
+        worker = self.worker("revoked", bob, fetch_wait_max_ms=30_000)
+        self.work(worker, bool)
+        self.assertFalse(list(worker.poll(0.5)))  # its fetch now waits at the leader
+        self.cluster.run("acl", "deny", bob.principal, "--operation", "read", "--topic", "revoked")
+        wait_until(lambda: len({self.cluster.run("acl", "list", node=node) for node in self.cluster.members}) == 1,
+                   PATIENCE, "all nodes to know the deny")
+        self.produce("revoked", ["after"])
+        with self.assertRaisesRegex(KafkaException, "TOPIC_AUTHORIZATION_FAILED"):
+            self.work(worker, bool)
+        [record] = self.work(self.worker("revoked"), bool)
+        self.assertEqual((record.value(), record.delivery_count()), (b"after", 1))
+
+    def test_a_name_that_no_topic_can_have_gets_no_partitions_and_ends_no_worker(self):
+        self.prepare("possible")
+        self.produce("possible", [1])
+        worker = self.worker("possible")
+        worker.subscribe(["possible", "no name"])
+        self.assertEqual([one.value() for one in self.work(worker, bool)], [b"1"])
+
     def test_wrong_settings_are_refused_with_their_reasons(self):
         self.prepare("strict")
         self.produce("strict", [1])

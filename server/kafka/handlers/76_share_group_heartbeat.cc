@@ -23,6 +23,12 @@ void HandleShareGroupHeartbeat(Call<ShareGroupHeartbeatRequest> call) {
                            .client_id = call.client_id(),
                            .client_host = "/" + call.connection().address(),
                            .owner = call.connection().owner()};
+  // As in Kafka, a name that no topic can have gets no partitions. A refusal would end the
+  // consumer.
+  if (heartbeat.topics) {
+    std::erase_if(*heartbeat.topics,
+                  [](const std::string& topic) { return !CheckTopicName(topic).ok(); });
+  }
   const auto answer = [](Call<ShareGroupHeartbeatRequest>& its_call, QueueAssignment got) {
     ShareGroupHeartbeatResponse response{.error_code = CodeOf(got.error)};
     if (!got.message.empty()) response.error_message = std::move(got.message);

@@ -170,6 +170,16 @@ std::vector<ShareExchange::Source> ShareExchange::Sources() {
 }
 
 void ShareExchange::OnFetched(const Source& source, Result<AcquiredRecords> acquired) {
+  // A right may have been taken away while the fetch waited. The next request gets the refusal.
+  if (acquired.ok() && !(gate_.Shows(security::Resource::Group(step_.key.group)) &&
+                         gate_.Shows(security::Resource::Topic(source.where.topic)))) {
+    AcknowledgeRecords unseen{WorkerAt(source.where)};
+    for (const AcquiredRange& range : acquired->ranges) {
+      unseen.acknowledgements.push_back({range.offsets, AcknowledgeType::kReturn});
+    }
+    return shared_.broker.queues().Acknowledge(std::move(unseen),
+                                               [](const Result<Acknowledged>&) {});
+  }
   const std::lock_guard lock(mutex_);
   Part& part = parts_[source.place];
   part.where = source.where;
