@@ -2,8 +2,10 @@
 
 import contextlib
 import os
+import pathlib
 import signal
 import subprocess
+import tempfile
 
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.harness import Cluster, wait_until
@@ -28,7 +30,10 @@ class QueueCommandsTest(CliTest):
         return self.json("queue describe", queue)[0]
 
     def work(self, queue, *words):
-        return self.table("consume", queue, "--queue", queue, "--timeout", str(PATIENCE), *words).splitlines()
+        ran = self.cli.run("consume", queue, "--queue", queue, "--timeout", str(PATIENCE), *words)
+        self.assertEqual(ran.code, 0, ran)
+        self.assertRegex(ran.err, r"\Ajangada: warning: each job is accepted as soon as it is in the pipe.*\n\Z")
+        return ran.out.splitlines()
 
     def blocked_worker(self, queue, in_flight):
         """A worker that follows, whose stdout is a full pipe; and the pipe's other end."""
@@ -100,6 +105,47 @@ class QueueCommandsTest(CliTest):
         self.assertRegex(self.table("queue redrive", jobs), rf"{jobs} +0 +0 +0 +0 +-\n")
         self.assertEqual(self.work(jobs), ["record 2", "record 3"])
         self.table("queue delete", jobs)
+
+    def test_work_settles_each_job_by_the_exit_code_of_its_command(self):
+        jobs = self.topic()
+        self.table("queue create", jobs, jobs, "--set", f"{LIMIT}=2", "--set", "share.retry.backoff.ms=0")
+        self.table("produce", jobs, "--key", "k", data="exit 0\nexit 65\nexit 1\nkill -9 $$\n")
+        script = 'echo $JANGADA_JOB_{TOPIC,PARTITION,KEY,OFFSET,DELIVERY_COUNT}; eval "$(cat)"'
+        ran = self.cli.run("queue", "work", jobs, jobs, "--count", "6", "--exec", f"exec bash -c '{script}'")
+        self.assertEqual(ran.code, 0, ran)
+        self.assertCountEqual(ran.out.splitlines(),
+                              [f"{jobs} 0 k {one}" for one in ("0 1", "1 1", "2 1", "2 2", "3 1", "3 2")])
+        self.assertRegex(ran.err, "(?s)offset 1 .* is rejected.*offset 3 .* has failed in delivery 2: .* with 137")
+        left = self.described(jobs)
+        self.assertEqual((left["accepted_total"], left["dead"], left["workers"]), (1, 3, []))
+
+    def test_work_runs_commands_at_once_and_lets_them_finish_after_a_signal(self):
+        jobs, folder = self.topic(records=5), pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        script = f"cd {folder}; touch $JANGADA_JOB_OFFSET; while [ -e 0 ]; do sleep 0.05; done"
+        (folder / "0").touch()
+        worker = self.enterContext(self.cli.start("queue", "work", jobs, jobs, "--jobs", "3", "--exec", script,
+                                                  process_group=0))
+        self.addCleanup(worker.kill)
+        self.addCleanup((folder / "0").unlink, missing_ok=True)
+        wait_until(lambda: len(os.listdir(folder)) == 3, PATIENCE, "three commands to run")
+        os.killpg(worker.pid, signal.SIGINT)  # as Ctrl-C does
+        self.assertEqual(self.described(jobs)["in_flight"], 3)
+        (folder / "0").unlink()
+        self.assertEqual(worker.wait(PATIENCE), 0)
+        left = self.described(jobs)
+        self.assertEqual((left["accepted_total"], left["waiting"]), (3, 2))
+
+    def test_work_kills_a_command_that_hangs_and_ends_when_the_shell_finds_no_program(self):
+        jobs = self.topic(records=3)
+        # The run would not end while the child has its stdout.
+        ran = self.cli.run("queue", "work", jobs, jobs, "-n", "1", "--max-time", "100ms", "--exec", "sleep 600 & wait")
+        self.assertEqual(ran.code, 0, ran)
+        self.assertIn("was killed after 100ms", ran.err)
+        ran = self.cli.run("queue", "work", jobs, jobs, "--exec", "./no-such-program")
+        self.assertEqual(ran.code, 2, ran)
+        self.assertIn("cannot find or run a program of --exec", ran.err)
+        left = self.described(jobs)
+        self.assertEqual((left["accepted_total"], left["dead"], left["delayed"] + left["waiting"]), (0, 0, 3))
 
     def test_a_queue_that_owes_a_dead_letter_is_not_deleted(self):
         jobs, letters = self.topic(records=1), self.topic()

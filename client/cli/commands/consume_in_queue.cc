@@ -1,9 +1,13 @@
 #include "client/cli/commands/consume_in_queue.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <deque>
+#include <iostream>
 #include <utility>
 
 #include "base/invalid.h"
@@ -27,6 +31,16 @@ constexpr int64_t kPrinterInFlight = 100;
 constexpr int64_t kPrinterWorkMs = 86'400'000;
 /// Records in flight may be on their way here. After so long they count as other workers'.
 constexpr int64_t kInFlightPatienceUs = 1'000'000;
+
+/// A pipe takes thousands of records before its reader has handled one.
+void WarnIfPrintingToPipe() {
+  struct stat output{};
+  if (fstat(STDOUT_FILENO, &output) != 0) return;
+  if (!S_ISFIFO(output.st_mode) && !S_ISSOCK(output.st_mode)) return;
+  std::cerr
+      << "jangada: warning: each job is accepted as soon as it is in the pipe, and is lost if "
+         "the reader fails; `jangada queue work` accepts a job when its command has succeeded\n";
+}
 
 /// The loop of the command: prints, accepts, and knows when it is done.
 class QueuePrinter {
@@ -176,6 +190,7 @@ Status PrintInQueue(const Context& context, const ConsumeOptions& options) {
                                                 .topics = options.topics,
                                                 .max_in_flight = static_cast<int32_t>(in_flight),
                                                 .max_work_ms = kPrinterWorkMs}));
+  if (options.count != 1) WarnIfPrintingToPipe();
   // A reader such as `head` that goes away ends the command only once it has left the queue.
   sigset_t broken_pipe;
   sigset_t before;

@@ -10,6 +10,7 @@
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "client/admin/queues.h"
+#include "client/cli/commands/queue_work_command.h"
 #include "client/cli/commands/topic_alter_command.h"
 #include "client/cli/context.h"
 #include "client/cli/input/start_position.h"
@@ -28,7 +29,8 @@ constexpr const char* kBacklogHelp =
     "WAITING: records that a worker can get now; new ones count also if they turn out to be "
     "delayed "
     "or aborted. IN-FLIGHT: held by workers. DELAYED: not due yet. DEAD: rejected, or failed too "
-    "often. OLDEST-SECONDS: the age of the oldest that waits or is in flight. Shown only if there "
+    "often. OLDEST-SECONDS: the age of the oldest that waits or is in flight, since the end of its "
+    "delay if it had one. Shown only if there "
     "are any: DYING, whose dead letters are not written yet; LOST, deleted from the topic before "
     "they were finished; HINDRANCE: full (too many are unfinished), dead-letters (they cannot be "
     "written), damaged, or bucket (records cannot be read from it). If a partition does not "
@@ -183,7 +185,8 @@ Command QueueCreateRow() {
       .about = "Create a queue before its first worker comes, or add topics to one",
       .more =
           "The settings are changed first. In a topic that it reads already, the queue stays "
-          "where it is.",
+          "where it is. Unless they are set, a new queue gets share.retry.backoff.ms=10s and "
+          "share.deliver.at.enable=true.",
       .arguments = {QueueArgument(&options->queue),
                     {.names = "TOPIC",
                      .target = &options->topics,
@@ -224,8 +227,8 @@ Command QueueAlterRow() {
                        .target = &options->reset,
                        .help = "A setting that goes back to its default; may be repeated"},
                       DeadLettersOption(&options->dead_letters)},
-          .examples = {{"Wait between attempts",
-                        "jangada queue alter mailers --set share.retry.backoff.ms=10s"},
+          .examples = {{"Wait longer between attempts",
+                        "jangada queue alter mailers --set share.retry.backoff.ms=1m"},
                        {"No more dead letters",
                         "jangada queue alter mailers --reset errors.deadletterqueue.topic.name"}},
           .json = R"({"queue": "string", "set": {"*": "string"}, "reset": ["string"]})",
@@ -353,7 +356,7 @@ Command QueueCommands() {
           .examples = {{"All queues", "jangada queue list"}},
           .also = {"queues", "share-groups"},
           .commands = {QueueCreateRow(), QueueAlterRow(), QueueListRow(), QueueDescribeRow(),
-                       QueueResetRow(), QueueRedriveRow(), QueueDeleteRow()}};
+                       QueueWorkRow(), QueueResetRow(), QueueRedriveRow(), QueueDeleteRow()}};
 }
 
 }  // namespace jangada::client
