@@ -34,15 +34,17 @@ class QueuesPageTest(unittest.TestCase):
             self.assertEqual(ran.returncode, 0, ran.stderr)
             printed += ran.stdout
         self.assertEqual(printed.splitlines().count("nobody"), 2, printed)
+        self.assertIn("mail to carol@example.com", printed)
         queue = self.described("mailers")
-        self.assertEqual((queue["accepted_total"], queue["dead_total"], queue["waiting"]), (3, 1, 0))
+        self.assertEqual((queue["accepted_total"], queue["dead_total"], queue["waiting"]), (4, 1, 0))
 
     def test_every_setting_is_listed_with_its_default(self):
         listed = dict(re.findall(r"(?m)^\| `([\w.]+)` \| (?:`([^`]+)`|empty)", PAGE))
         with jangada.Client(self.cluster.addresses()) as client:
             client.create_topic("plain")
             client.create_queue("plain", "plain")
-            by_grpc = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed"}
+            by_grpc = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed",
+                       "share.retry.backoff.ms": "10000", "share.deliver.at.enable": "true"}
             self.assertEqual(client.describe_queue("plain").configs, listed | by_grpc)
 
 
