@@ -36,6 +36,16 @@ struct Release {
   void operator()(cjose_jws_t* token) const { cjose_jws_release(token); }
 };
 
+/// cjose ends the process by an assertion where padding follows a lone letter, as in "A===". So it
+/// is given only letters of Base64 that make whole bytes, with or without their padding.
+bool IsSafeToDecode(std::string_view text) {
+  constexpr std::string_view kLetters =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_+/";
+  const size_t letters = std::min(text.find_first_not_of(kLetters), text.size());
+  const std::string_view rest = text.substr(letters);
+  return letters % 4 != 1 && (rest.empty() || rest == "=" || rest == "==");
+}
+
 bool IsForSignatures(const Json& key) {
   const auto operations = key.find("key_ops");
   if (operations != key.end() && std::ranges::count(TextsOf(*operations), "verify") == 0) {
@@ -63,8 +73,10 @@ std::unique_ptr<PublicKey::Parts> ReadKey(const Json& given) {
   if ((!is_rsa && type != "EC") || !IsForSignatures(given)) return nullptr;
   Json kept = {{"kty", type}};
   for (const char* name : is_rsa ? std::vector{"n", "e"} : std::vector{"crv", "x", "y"}) {
-    if (TextIn(given, name).empty()) return nullptr;
-    kept[name] = TextIn(given, name);
+    const std::string text = TextIn(given, name);
+    const bool is_number = std::string_view(name) != "crv";
+    if (text.empty() || (is_number && !IsSafeToDecode(text))) return nullptr;
+    kept[name] = text;
   }
   for (const char* name : {"kid", "alg"}) {
     if (!TextIn(given, name).empty()) kept[name] = TextIn(given, name);
@@ -99,6 +111,11 @@ bool PublicKey::Fits(std::string_view algorithm) const {
 }
 
 bool PublicKey::HasSigned(std::string_view token) const {
+  for (size_t begin = 0; begin < token.size();) {
+    const size_t end = std::min(token.find('.', begin), token.size());
+    if (!IsSafeToDecode(token.substr(begin, end - begin))) return false;
+    begin = end + 1;
+  }
   cjose_err error{};
   const std::unique_ptr<cjose_jws_t, Release> read(
       cjose_jws_import(token.data(), token.size(), &error));

@@ -106,6 +106,13 @@ TEST_F(VerifierTest, GivesPrincipalGroupsAndExpiry) {
   EXPECT_EQ(verdict.grant->expires_at_ms, kNowMs + 300'000);
 }
 
+TEST_F(VerifierTest, ASignatureThatIsNoBase64IsRefused) {
+  const std::string token = TokenWith();
+  for (const char* signature : {"A===", "A=", "AAAAA=", "AAAAA", "AA=", "AAAA==", "=", ""}) {
+    EXPECT_NE(Outcome(token.substr(0, token.rfind('.') + 1) + signature), "accepted") << signature;
+  }
+}
+
 TEST_F(VerifierTest, AcceptsEachOfItsAlgorithms) {
   for (const char* name : {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}) {
     EXPECT_EQ(Outcome(Signed(TheRsaKey(), {{"alg", name}}, Claims())), "accepted") << name;
@@ -261,6 +268,7 @@ TEST(KeySetTest, TakesOnlyPublicKeysForSignatures) {
       json{{"kty", "oct"}, {"k", "c2VjcmV0"}},
       json{{"kty", "EC"}, {"crv", "P-256"}, {"x", "AA"}, {"y", "AA"}},
       json{{"kty", "RSA"}, {"n", "!"}, {"e", "AQAB"}},
+      json{{"kty", "RSA"}, {"n", "A==="}, {"e", "AQAB"}},
       json(7)};
   for (const json& key : useless) {
     EXPECT_FALSE(SetOf({key}).ok()) << key;
