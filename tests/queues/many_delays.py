@@ -6,6 +6,7 @@ ordinary ones must be done while the one is held. It prints how late the delayed
 """
 
 import argparse
+import os
 import pathlib
 import random
 import re
@@ -113,7 +114,9 @@ def main():
         wait_until(lambda: client.describe_queue(JOBS).in_flight == 0, PATIENCE, "the held job to be given back")
         if (queue := client.describe_queue(JOBS)).dead or queue.waiting != 1:
             sys.exit(f"only the held job should be left: {queue}")
-        if (most_mib := max(killer.peak_mib, peak_mib(cluster))) > NODE_MIB + QUEUE_MIB:
+        most_mib = max(killer.peak_mib, peak_mib(cluster))
+        is_sanitized = os.environ.get("JANGADA_SANITIZED") == "1"  # a sanitizer keeps what is freed
+        if most_mib > NODE_MIB + QUEUE_MIB and not is_sanitized:
             sys.exit(f"a node took {most_mib} MiB")
         print(f"{len(late)} delayed jobs through {options.kills} kills, late by: p50 {percentile(late, 0.5):.0f} ms, "
               f"p99 {percentile(late, 0.99):.0f} ms, at most {max(late):.0f} ms; "
