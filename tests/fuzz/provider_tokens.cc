@@ -112,10 +112,14 @@ bool IsAccepted(const std::string& token) {
 void ReadWithoutVerifying(const std::string& token) {
   CHECK_GT(client::LifetimeOfFreshMs(token, kNowMs), 0);
   CHECK_GT(client::LifetimeLeftMs(token, kNowMs), 0);
-  (void)server::console::CheckIdToken(token, kIssuer, "jangada", "n");
+  (void)server::console::CheckIdToken(token, kIssuer, "jangada", "n", kNowMs);
   oauth::TokenAnswer answer;
   answer.access_token = token;
-  const auto kept = server::console::TokensOf(answer, kNowMs);
+  answer.id_token = token;
+  std::array<server::IssuerConfig, 1> issuers;
+  issuers[0].issuer = kIssuer;
+  issuers[0].audience = {"jangada"};
+  const auto kept = server::console::TokensOf(answer, issuers, kNowMs);
   if (kept.ok()) CHECK_GE(kept->lifetime_ms, 0);
 }
 
@@ -139,6 +143,7 @@ void Run(std::string_view bytes) {
 std::vector<std::string> Seeds() {
   std::vector<std::string> seeds = {
       Seed(kWholeToken, Signed(kClaims)),
+      Seed(kWholeToken, Base64Url(R"({"alg":"ES256"})") + "." + Base64Url(kClaims) + ".A==="),
       Seed(kHeader, Seed(32, R"({"alg":"ES256","typ":"at+jwt"})")),
       Seed(kHeader, Seed(128, R"({"alg":"RS256","kid":"rsa"})")),
       Seed(kHeader, Seed(128, R"({"alg":"PS512","kid":"rsa","jku":"https://keys.example"})")),
