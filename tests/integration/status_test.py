@@ -109,8 +109,8 @@ if RELEASED:
     class ReleasedNodesTest(StatusCase):
         def test_causes_are_named_before_and_during_an_upgrade(self) -> None:
             self.cluster.start(programs=RELEASED)
-            level = feature_level(self.cluster)
             self.create_topic()
+            level = feature_level(self.cluster)  # a new cluster raises it before its first topic
             self.await_status(None, '3 of 3 nodes up, 6 partitions"')
             self.cluster.kill(3)
             down = self.await_status("node_down", "6 partitions are one failure from standing still")

@@ -145,7 +145,8 @@ TEST_F(CommandLineTest, EveryCommandHasHelpWithAnExampleAndTheExitCodes) {
 
 TEST_F(CommandLineTest, EveryCommandDocumentsWhatItPrintsAsJson) {
   ForEach(table_, "", [&](const Command& command, const std::string& path) {
-    EXPECT_EQ(command.json.empty(), command.is_group()) << path;
+    // The standard output of `queue work` belongs to the programs that it runs.
+    EXPECT_EQ(command.json.empty(), command.is_group() || path == "queue work") << path;
   });
 }
 
