@@ -43,8 +43,7 @@ const cjose_jwk_t* SigningKey() {
   static const std::unique_ptr<cjose_jwk_t, bool (*)(cjose_jwk_t*)> key = [] {
     std::array<uint8_t, 32> secret{};
     secret.fill(7);
-    cjose_jwk_ec_keyspec spec{};
-    spec.crv = CJOSE_JWK_EC_P_256;
+    cjose_jwk_ec_keyspec spec{.crv = CJOSE_JWK_EC_P_256};
     spec.d = secret.data();
     spec.dlen = secret.size();
     return std::unique_ptr<cjose_jwk_t, bool (*)(cjose_jwk_t*)>(
