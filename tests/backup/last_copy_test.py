@@ -94,14 +94,19 @@ class LastCopyTest(BucketCase):
         await_tiered(cluster, "events")
 
     def test_an_erasure_that_waits_reads_the_tails_less_and_less_often(self):
-        cluster, _ = self.start_with_records()
+        cluster, _ = self.start_with_records("object_storage.interval_ms=500")  # time for a try in each round
         producer = Producer({"bootstrap.servers": f"127.0.0.1:{cluster.port('kafka')}", "transactional.id": "open",
                              "transaction.timeout.ms": 600_000})
         producer.init_transactions(PATIENCE)
         producer.begin_transaction()
         producer.produce("payments", b"holds the erasure up")
         producer.flush(PATIENCE)
-        self.assertNotEqual(cluster.attempt("bucket", "erase", seconds=1).returncode, 0)
+        await_upload(cluster.json)  # a tail from before the request holds it
+
+        def request_erasure():
+            cluster.attempt("bucket", "erase", seconds=1)
+            return cluster.json("bucket", "status")["erase_ms"]
+        wait_until(request_erasure, PATIENCE, "the request to erase")
 
         def await_rounds(count):
             least = len(self.keys("tails")) + count
@@ -110,6 +115,7 @@ class LastCopyTest(BucketCase):
         before = self.bucket.counts()["get"]
         await_rounds(20)
         self.assertLess(self.bucket.counts()["get"] - before, 10 * len(self.keys("tails")))  # a try reads each twice
+        self.assertFalse(cluster.json("bucket", "status")["erased_ms"])
         producer.abort_transaction(PATIENCE)
         cluster.do("bucket", "erase")
 
