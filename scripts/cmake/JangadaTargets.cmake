@@ -32,7 +32,7 @@ if(NOT JANGADA_FUZZ)  # its compiler warns of other things than the one that we 
   target_compile_options(jangada_options INTERFACE -Werror)
 endif()
 target_include_directories(jangada_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
-# How much longer a test may take than jangada_test says: one place for all of them.
+# How much longer a test may take than jangada_test or jangada_python_test says: one place for all of them.
 set(JANGADA_TIMEOUT_FACTOR 1)
 if(JANGADA_ASAN OR JANGADA_TSAN)
   set(JANGADA_TIMEOUT_FACTOR 5)
@@ -181,7 +181,8 @@ function(jangada_python_test name)
   list(APPEND ARG_ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR} JANGADA_BIN=${ARG_BIN}
     "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
   add_test(NAME ${name} COMMAND ${ARG_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_FILE} ${ARG_ARGS})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
+  math(EXPR timeout "${ARG_TIMEOUT} * ${JANGADA_TIMEOUT_FACTOR}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} COST ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
   if(ARG_LABELS)
     set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}")
   endif()
