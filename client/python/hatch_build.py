@@ -10,7 +10,8 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-BETWEEN_NODES = {"peer.proto", "bucket_objects.proto", "controller_calls.proto", "controller_records.proto"}
+BETWEEN_NODES = {"peer.proto", "backup_calls.proto", "bucket_objects.proto", "controller_calls.proto",
+                 "controller_records.proto"}
 
 
 class GenerateStubs(BuildHookInterface):  # type: ignore[type-arg]

@@ -37,7 +37,9 @@ void BackupCoordinator::Poll() {
     problem_.clear();
     images_.Reset();
     sweeper_.OnLeaderChanged();
+    watermark_.OnLeaderChanged();
   }
+  if (leads) watermark_.Poll();
   if (!leads || task_.is_set()) return;
   const ClusterMetadataPtr metadata = context_.metadata.Get();
   if (metadata->backup == nullptr) return BeginBackup(*metadata);
@@ -50,7 +52,7 @@ void BackupCoordinator::Poll() {
     if (images_.ForgetFutureDates(*now_ms)) sweeper_.AwaitNewTails();
     if (images_.IsDue(*now_ms)) images_.Write(backup.generation, *now_ms, BeginTask());
   }
-  if (images_.imaged_ms() > 0) sweeper_.Poll(backup);
+  if (images_.imaged_ms() > 0 || context_.bucket.is_full()) sweeper_.Poll(backup);
 }
 
 Callback<Status> BackupCoordinator::BeginTask() {

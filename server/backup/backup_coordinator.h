@@ -1,6 +1,6 @@
 // BackupCoordinator: what the controller's leader does for the backup. It begins the backup and
-// ends a restore, and it drives the writer of images and the sweeper. All that it must know is in
-// the metadata and in the bucket, so a new leader just goes on.
+// ends a restore, and it drives the writer of images, the watermark and the sweeper. All that it
+// must know is in the logs and in the bucket, so a new leader just goes on.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "jangada/v1/backup.pb.h"
 #include "server/backup/image_writer.h"
 #include "server/backup/sweeper.h"
+#include "server/backup/watermark_keeper.h"
 
 namespace jangada::server::backup {
 
@@ -22,11 +23,13 @@ class BackupCoordinator {
  public:
   using AskNodes = std::function<void(Callback<std::vector<v1::NodeBackup>>)>;
 
-  BackupCoordinator(const Context& context, AskNodes ask_nodes)
-      : context_(context), ask_nodes_(std::move(ask_nodes)) {}
+  BackupCoordinator(const Context& context, AskNodes ask_nodes, ObjectRepair& repair)
+      : context_(context), ask_nodes_(std::move(ask_nodes)), sweeper_(context, images_, repair) {}
 
   /// On every node, now and then.
   void Poll();
+  /// A copy of an image is missing or damaged.
+  void WriteImageAgain() { images_.Reset(); }
 
   /// Up to this date the bucket has the metadata; 0: it has no image yet. nullopt: this node does
   /// not write the images.
@@ -44,7 +47,8 @@ class BackupCoordinator {
   const Context& context_;
   const AskNodes ask_nodes_;
   ImageWriter images_{context_};
-  Sweeper sweeper_{context_, images_};
+  WatermarkKeeper watermark_{context_, images_};
+  Sweeper sweeper_;
 
   bool leads_ = false;
   BusyMark task_;

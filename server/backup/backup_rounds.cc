@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "base/crc32c.h"
 #include "base/gather.h"
 #include "base/log.h"
 #include "base/steps.h"
@@ -13,11 +14,18 @@
 
 namespace jangada::server::backup {
 
+namespace {
+
 using bucket::Ownership;
+
+/// A report shares a connection with heartbeats. It has room for about 100,000 markers a round.
+constexpr size_t kReportBytes = 4 << 20;
+
+}  // namespace
 
 BackupRounds::BackupRounds(const Context& context) : context_(context) {
   for (const auto& host : context.replicas.hosts()) {
-    collectors_.push_back(std::make_unique<TailCollector>(*host, context.bucket));
+    collectors_.push_back(std::make_unique<TailCollector>(*host, context.bucket, context.metadata));
   }
 }
 
@@ -62,7 +70,11 @@ void BackupRounds::StartRound() {
       .Then([this, backup](Round& round, const Next& next) {
         if (!unwritten_ || unwritten_->generation != backup->generation) return next();
         round.has_written = true;
-        context_.store().Put(unwritten_->object, context_.executor, next);
+        context_.store().Put(unwritten_->object, context_.executor,
+                             [this, next](const Status& put) {
+                               context_.bucket.NoteUpload(put);
+                               next(put);
+                             });
       })
       .RunAndAnswer([this, hold = round_.Set()](const Result<Round>& round) {
         hold.Release();
@@ -98,7 +110,7 @@ std::optional<int64_t> BackupRounds::NextDateMs(const BackupState& backup) {
   if (!now_ms) return std::nullopt;
   const bool went_back = *now_ms < last_date_ms_ - ClusterClock::kFarMs;
   if (std::exchange(last_generation_, backup.generation) != backup.generation || went_back) {
-    previous_ms_ = 0;
+    repeats_all_ = true;
   }
   last_date_ms_ = went_back ? *now_ms : std::max(*now_ms, last_date_ms_ + 1);
   return last_date_ms_;
@@ -106,8 +118,12 @@ std::optional<int64_t> BackupRounds::NextDateMs(const BackupState& backup) {
 
 void BackupRounds::Collect(const BackupState& backup, int64_t date_ms, Callback<Status> done) {
   collects_since_us_ = context_.executor.NowUs();
-  const TailRequest request{backup, date_ms,
-                            context_.bucket.tuning().tail_bytes / collectors_.size()};
+  if (repeats_all_) previous_ms_ = 0;
+  const TailRequest request{.backup = backup,
+                            .date_ms = date_ms,
+                            .max_bytes = context_.bucket.tuning().tail_bytes / collectors_.size(),
+                            .report_bytes = kReportBytes / collectors_.size(),
+                            .repeats_all = std::exchange(repeats_all_, false)};
   auto on_collected = [this, request,
                        done = std::move(done)](std::vector<ShardTail> parts) mutable {
     OnCollected(request, std::move(parts));
@@ -130,9 +146,11 @@ void BackupRounds::OnCollected(const TailRequest& request, std::vector<ShardTail
   std::vector<Claim> claims;
   int64_t needs_from_ms = request.date_ms;
   bool has_erased = true;
+  ShardCommits commits;
   tail.object.parts.emplace_back();  // the directory
   for (ShardTail& part : parts) {
     directory.MergeFrom(part.notes);
+    commits.Merge(part.commits);
     tail.object.parts.insert(tail.object.parts.end(), part.pieces.begin(), part.pieces.end());
     claims.insert(claims.end(), part.claims.begin(), part.claims.end());
     for (const Claim& claim : std::span(part.claims).first(part.partition_claims)) {
@@ -144,7 +162,12 @@ void BackupRounds::OnCollected(const TailRequest& request, std::vector<ShardTail
     has_erased = has_erased && part.has_erased;
     tail.has_more = tail.has_more || part.has_more;
   }
-  if (claims.empty()) {
+  AddCommits(&commits, request.date_ms, &directory, &tail);
+  const bool is_empty = claims.empty() && commits.newest_noted.empty() && !directory.has_commits();
+  commits.report.set_generation(request.backup.generation);
+  commits.report.set_tail_ms(is_empty ? previous_ms_ : request.date_ms);
+  tail.summary.commit_report = Bytes(commits.report.SerializeAsString());
+  if (is_empty) {
     written_ = tail.summary;
     return;
   }
@@ -156,10 +179,31 @@ void BackupRounds::OnCollected(const TailRequest& request, std::vector<ShardTail
   directory.set_erased_ms(has_erased ? request.backup.erase_ms : 0);
   directory.set_positions_late_ms((context_.executor.NowUs() - collects_since_us_) / 1000);
   directory.set_previous_ms(std::exchange(previous_ms_, request.date_ms));
-  const Bytes& head = tail.object.parts.front() = bucket::Seal(directory.SerializeAsString());
+  const auto format =
+      directory.has_watermark() ? bucket::Format::kWithCommits : bucket::Format::kFirst;
+  const Bytes& head = tail.object.parts.front() =
+      bucket::Seal(directory.SerializeAsString(), format);
   const bucket::DatedKey name{request.date_ms, context_.broker.self(), std::ssize(head)};
   tail.object.key = name.In(bucket::TailsFolder(request.backup.id, request.backup.generation));
   unwritten_ = std::move(tail);
+}
+
+void BackupRounds::AddCommits(ShardCommits* commits, int64_t date_ms, TailDirectory* directory,
+                              Tail* tail) {
+  watermark_.Merge(commits->watermark);
+  watermark_.ForgetFutureDates(date_ms);
+  if (watermark_ == CommitWatermark() && commits->newest_noted.empty() &&
+      commits->newest_unnoted.empty()) {
+    return;
+  }
+  WriteWatermark(watermark_, directory->mutable_watermark());
+  *commits->report.mutable_watermark() = directory->watermark();
+  WriteStamps(commits->newest_noted, directory->mutable_newest_earlier_commits());
+  if (commits->newest_unnoted.empty()) return;
+  WriteStamps(commits->newest_unnoted, directory->mutable_newest_commits());
+  const Bytes& block = tail->object.parts.emplace_back(commits->unnoted.SerializeAsString());
+  directory->mutable_commits()->set_bytes(std::ssize(block));
+  directory->mutable_commits()->set_crc(Crc32c(block.view()));
 }
 
 bool BackupRounds::OnWritten() {

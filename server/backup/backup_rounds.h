@@ -21,11 +21,15 @@ class BackupRounds {
 
   /// Does nothing while a round is under way.
   void StartRound();
+  /// A tail is missing or damaged, so the next one is to need no earlier one.
+  void RepeatAllNotes() { repeats_all_ = true; }
 
   /// Of the last tail that was written: up to this date all those partitions are complete that ever
   /// were, and so many these are.
   int64_t complete_ms() const { return written_.complete_ms; }
   int32_t complete_partitions() const { return written_.complete_partitions; }
+  /// A serialized CommitReport, as of that tail.
+  const Bytes& commit_report() const { return written_.commit_report; }
   bool is_deposed() const { return is_deposed_; }
   /// Why the last round wrote no tail; empty: it did.
   const std::string& problem() const { return problem_; }
@@ -34,6 +38,7 @@ class BackupRounds {
   struct Summary {
     int64_t complete_ms = 0;
     int32_t complete_partitions = 0;
+    Bytes commit_report = {};
   };
   /// It is collected, and must be written before any other.
   struct Tail {
@@ -49,6 +54,7 @@ class BackupRounds {
   /// Makes the next tail, unless this node leads nothing.
   void Collect(const BackupState& backup, int64_t date_ms, Callback<Status> done);
   void OnCollected(const TailRequest& request, std::vector<ShardTail> parts);
+  void AddCommits(ShardCommits* commits, int64_t date_ms, TailDirectory* directory, Tail* tail);
   /// Whether the next round is to begin at once.
   bool OnWritten();
 
@@ -62,6 +68,8 @@ class BackupRounds {
   int64_t last_date_ms_ = 0;
   int64_t collects_since_us_ = 0;
   int64_t previous_ms_ = 0;  // of the last tail
+  bool repeats_all_ = true;
+  CommitWatermark watermark_;  // it never falls from one tail to the next
   Summary written_;
   std::string problem_;
 };

@@ -35,7 +35,12 @@ bool IsSoundTail(const Bytes& tail, const bucket::DatedKey& name, const std::str
   const auto check = [&](const TailDirectory::PartitionNote& note, const Bytes& block) {
     is_sound = is_sound && Crc32c(block.view()) == note.piece().crc();
   };
-  return VisitPieces(tail, name, key, check).ok() && is_sound;
+  if (!VisitPieces(tail, name, key, check).ok() || !is_sound) return false;
+  const Result<TailDirectory> directory =
+      DecodeDirectory(tail.view().substr(0, static_cast<size_t>(name.head_bytes)), key);
+  const BlockPlace commits = PlaceOf(directory.value(), nullptr, name, key);
+  return commits.range.first <= std::ssize(tail) &&
+         DecodeCommits(tail.view().substr(static_cast<size_t>(commits.range.first)), commits).ok();
 }
 
 }  // namespace
@@ -60,6 +65,7 @@ BucketWalk::BucketWalk(const Context& context, Options options,
     if (point == nullptr) continue;
     for (const auto& [group, partition] : point->partitions) {
       const TopicInfo* topic = point->image.FindTopicOfGroup(group).get();
+      if (options_.deletes_purged && !topics_.contains(topic->id)) continue;
       topics_.insert(topic->id);
       Known& known = known_[{topic->id, point->image.FindGroup(group)->partition}];
       known.topic = topic;
@@ -192,7 +198,7 @@ void BucketWalk::Judge(const bucket::ParsedChunkKey& name,
   const bucket::Extent& chunk = named.mapped();
   if (object.size != chunk.object_bytes()) {
     AddFault(object.key, "has the wrong size", &chunk);
-  } else if (options_.reads_records) {
+  } else if (Reads(object.key)) {
     return void(to_read_.emplace_back(object.key, chunk));
   }
   progress_->set_objects(progress_->objects() + 1);
@@ -273,8 +279,8 @@ void BucketWalk::ReadTails(Callback<Status> done) {
     const RestorePoint::Tail& tail = options_.newest->tails[i];
     progress_->set_objects(progress_->objects() + 1);
     progress_->set_bytes(progress_->bytes() + tail.bytes);
-    if (!options_.reads_records) return was_read({});
     const std::string key = tail.name.In(folder);
+    if (!Reads(key)) return was_read({});
     auto on_read = [this, key, name = tail.name,
                     was_read = std::move(was_read)](const Result<Bytes>& bytes) mutable {
       if (!bytes.ok() && bytes.error().code != ErrorCode::kNotFound) return was_read(bytes.error());

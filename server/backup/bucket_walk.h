@@ -21,11 +21,16 @@ namespace jangada::server::backup {
 class BucketWalk {
  public:
   struct Options {
-    PointPtr newest;
+    PointPtr newest = {};
     /// Null: nothing is deleted. REQUIRES: both points are of the generation that this cluster
     /// owns, and the metadata was confirmed to be current after they were read.
     PointPtr oldest_kept = {};
     bool reads_records = false;
+    /// These objects are read in any case: they were found damaged.
+    std::set<std::string> suspects = {};
+    /// The chunks of purged topics are deleted, although `newest` names them. The bucket is full,
+    /// and takes no image without those topics. REQUIRES: `oldest_kept` is `newest`.
+    bool deletes_purged = false;
     /// Tails and images with dates in the future are deleted: most clocks were wrong, and they
     /// would pass for the newest ones when that date comes.
     bool deletes_future = false;
@@ -49,6 +54,9 @@ class BucketWalk {
   };
 
   const Uuid& backup() const { return options_.newest->query.backup; }
+  bool Reads(const std::string& key) const {
+    return options_.reads_records || options_.suspects.contains(key);
+  }
   void AddFault(const std::string& key, const std::string& what, const bucket::Extent* chunk);
 
   /// Judges the chunks whose keys sort behind `after`, page by page.

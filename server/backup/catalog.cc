@@ -103,6 +103,16 @@ void IsOwnGeneration(const Context& context, const Uuid& backup, uint32_t genera
                       });
 }
 
+/// Ids are random, so no other cluster has one that is nearly the same.
+bool IsDamagedId(std::string_view stored, const std::string& own) {
+  constexpr int kMostDamagedCharacters = 4;
+  if (stored == own) return false;
+  if (stored.size() != own.size() || !Uuid::Parse(stored)) return true;
+  int differences = 0;
+  for (size_t i = 0; i < own.size(); ++i) differences += stored[i] != own[i] ? 1 : 0;
+  return differences <= kMostDamagedCharacters;
+}
+
 /// The ids among the top directories of the bucket, but for this cluster's own.
 std::vector<Uuid> OtherIdsIn(const Context& context, const storage::ObjectListing& listing) {
   std::vector<Uuid> ids;
@@ -129,21 +139,14 @@ void AddIfOwned(const Context& context, const Uuid& id, std::vector<Uuid>* owned
 void DescribeBackup(const Context& context, const Uuid& backup, std::string* text,
                     Callback<Status> done) {
   *text += (text->empty() ? "" : ", ") + backup.ToString();
-  Steps<Owner>()
-      .Then([&context, backup](Owner& owner, const Next& next) {
-        FindLastGeneration(context, backup, next.Into(owner.generation));
-      })
-      .Then([&context, backup](Owner& owner, const Next& next) {
-        FindNewest(context, bucket::TailsFolder(backup, owner.generation), kAnyDate,
-                   next.Into(owner.wrote_ms));
-      })
-      .RunAndAnswer([&context, text, done = std::move(done)](const Result<Owner>& owner) mutable {
-        if (owner.ok() && owner->wrote_ms > 0) {
-          const int64_t seconds = (context.NowMs() - owner->wrote_ms) / 1000;
-          *text += " (last written " + std::to_string(seconds) + " s ago)";
-        }
-        done({});
-      });
+  FindOwner(context, backup,
+            [&context, text, done = std::move(done)](const Result<Owner>& owner) mutable {
+              if (owner.ok() && owner->wrote_ms > 0) {
+                const int64_t seconds = (context.NowMs() - owner->wrote_ms) / 1000;
+                *text += " (last written " + std::to_string(seconds) + " s ago)";
+              }
+              done({});
+            });
 }
 
 void ChooseOnlyBackup(const Context& context, Callback<Result<Uuid>> done) {
@@ -214,6 +217,21 @@ void FindLastGenerationAndRepair(const Context& context, const Uuid& backup, uin
     RewriteOwnerObject(context, backup, own, next);
   };
   AnswerLast(context, backup, ListAllGenerations(context, backup).Then(repair), std::move(done));
+}
+
+void RepairOwnerObject(const Context& context, const Uuid& backup, uint32_t generation,
+                       Callback<Status> done) {
+  const std::string key = bucket::OwnerKey(backup, generation);
+  Steps<std::optional<Bytes>>()
+      .Then([&context, key](std::optional<Bytes>& stored, const Next& next) {
+        context.store().Get({.key = key}, context.executor, next.IntoIfFound(stored));
+      })
+      .Then([&context, key](const std::optional<Bytes>& stored, const Next& next) {
+        if (!stored || !IsDamagedId(stored->view(), OwnId(context))) return next();
+        log::Warn("writing the backup's damaged owner object again key={}", key);
+        context.store().Put({.key = key, .parts = {Bytes(OwnId(context))}}, context.executor, next);
+      })
+      .Run(std::move(done));
 }
 
 void FindNewest(const Context& context, const std::string& folder, int64_t until_ms,

@@ -34,6 +34,10 @@ void FindLastOwnerObject(const Context& context, const Uuid& backup,
 void FindLastGenerationAndRepair(const Context& context, const Uuid& backup, uint32_t own,
                                  Callback<Result<uint32_t>> done);
 
+/// For the owner of that generation: puts the owner object's bytes back if they are damaged.
+void RepairOwnerObject(const Context& context, const Uuid& backup, uint32_t generation,
+                       Callback<Status> done);
+
 /// The date of the newest object in a folder of images or tails, up to `until_ms`; 0: it has none.
 void FindNewest(const Context& context, const std::string& folder, int64_t until_ms,
                 Callback<Result<int64_t>> done);

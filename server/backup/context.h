@@ -2,9 +2,11 @@
 // controller's executor, and live until it has stopped.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "base/posted_to.h"
 #include "server/broker/local_broker.h"
@@ -14,6 +16,16 @@ namespace jangada::server::backup {
 
 /// For the controller to confirm that the metadata is current.
 inline constexpr int64_t kBarrierUs = 10'000'000;
+
+struct NodeAnswer {
+  NodeId node;
+  Result<Bytes> bytes;
+
+  /// Into a Protobuf message. False: the node did not answer, or its answer cannot be read.
+  bool ParseInto(auto* message) const {
+    return bytes.ok() && message->ParseFromArray(bytes->data(), static_cast<int>(bytes->size()));
+  }
+};
 
 struct Context {  // all outlive the parts
   bucket::Bucket& bucket;
@@ -27,9 +39,18 @@ struct Context {  // all outlive the parts
   /// The metadata holds all that was decided before this node started.
   std::function<bool()> is_current = {};
   std::function<bool()> leads_controller = {};
+  /// Makes a call at all nodes, also at this one.
+  std::function<void(const PeerCall&, Callback<std::vector<NodeAnswer>>)> call_nodes = {};
 
   storage::ObjectStore& store() const { return bucket.store(); }
   int64_t NowMs() const { return date.NowMs(executor); }
+
+  /// Status warns of a backup that is further behind.
+  int64_t AllowedLagMs() const {
+    constexpr int64_t kLeastMs = 60'000;
+    constexpr int64_t kRounds = 6;
+    return std::max(kLeastMs, kRounds * bucket.config().interval_ms);
+  }
 
   /// Commits a change of the backup's state in the controller's log.
   void Submit(BackupChange change, Callback<Status> done) const {

@@ -12,7 +12,7 @@ namespace jangada::server::backup {
 
 void ImageWriter::Reset() {
   image_ = {};
-  imaged_version_ = 0;
+  imaged_metadata_.reset();
   imaged_ms_ = written_date_ms_ = 0;
 }
 
@@ -35,7 +35,8 @@ void ImageWriter::CompareWith(const Result<PointPtr>& newest, int64_t until_ms,
 }
 
 bool ImageWriter::IsDue(int64_t now_ms) {
-  if (context_.metadata.Get()->version != imaged_version_) return true;
+  if (!imaged_metadata_ || context_.metadata.Get()->version != imaged_metadata_->version)
+    return true;
   imaged_ms_ = now_ms;
   return false;
 }
@@ -46,17 +47,17 @@ void ImageWriter::Write(uint32_t generation, int64_t now_ms, Callback<Status> do
                                  done = std::move(done)](const Status& current) mutable {
     const ClusterMetadataPtr metadata = context_.metadata.Get();
     if (!current.ok() || generation != metadata->backup->generation) return done({});
-    Put(*metadata, date_ms, std::move(done));
+    Put(metadata, date_ms, std::move(done));
   });
 }
 
-void ImageWriter::Put(const ClusterMetadata& metadata, int64_t date_ms, Callback<Status> done) {
-  const Bytes image = bucket::Seal(EncodeImage(metadata).view());
-  auto on_written = [this, image, date_ms, version = metadata.version,
+void ImageWriter::Put(const ClusterMetadataPtr& metadata, int64_t date_ms, Callback<Status> done) {
+  const Bytes image = bucket::Seal(EncodeImage(*metadata).view());
+  auto on_written = [this, image, date_ms, metadata,
                      done = std::move(done)](const Status& put) mutable {
     if (put.ok()) {
       image_ = image;
-      imaged_version_ = version;
+      imaged_metadata_ = metadata;
       imaged_ms_ = date_ms;
       written_date_ms_ = key_date_ms_;
     } else {
@@ -67,7 +68,8 @@ void ImageWriter::Put(const ClusterMetadata& metadata, int64_t date_ms, Callback
   };
   if (image == image_) return on_written({});
   key_date_ms_ = date_ms;
-  const std::string folder = bucket::ImagesFolder(metadata.backup->id, metadata.backup->generation);
+  const std::string folder =
+      bucket::ImagesFolder(metadata->backup->id, metadata->backup->generation);
   const auto put_as = [this, image, date_ms, folder](NodeId node, const Next& next) {
     const bucket::DatedKey name{date_ms, node, std::ssize(image)};
     context_.store().Put({.key = name.In(folder), .parts = {image}}, context_.executor, next);
@@ -75,7 +77,10 @@ void ImageWriter::Put(const ClusterMetadata& metadata, int64_t date_ms, Callback
   Steps()
       .Then([this, put_as](const Next& next) { put_as(context_.broker.self(), next); })
       .Then([put_as](const Next& next) { put_as(bucket::kSecondCopy, next); })
-      .Run(std::move(on_written));
+      .Run([this, on_written = std::move(on_written)](const Status& put) mutable {
+        context_.bucket.NoteUpload(put);
+        on_written(put);
+      });
 }
 
 }  // namespace jangada::server::backup

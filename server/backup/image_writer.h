@@ -30,13 +30,15 @@ class ImageWriter {
 
   /// Up to this date the bucket has the metadata; 0: it has no image yet.
   int64_t imaged_ms() const { return imaged_ms_; }
+  /// What the last image that is whole was made from; nullptr: there is none.
+  const ClusterMetadataPtr& imaged_metadata() const { return imaged_metadata_; }
 
  private:
-  void Put(const ClusterMetadata& metadata, int64_t date_ms, Callback<Status> done);
+  void Put(const ClusterMetadataPtr& metadata, int64_t date_ms, Callback<Status> done);
 
   const Context& context_;
-  Bytes image_;                  // the last that this leader wrote
-  uint64_t imaged_version_ = 0;  // of the metadata
+  Bytes image_;  // the last that this leader wrote
+  ClusterMetadataPtr imaged_metadata_;
   int64_t imaged_ms_ = 0;
   int64_t written_date_ms_ = 0;
   int64_t key_date_ms_ = 0;  // of the last image that it tried to write

@@ -1,11 +1,13 @@
 #include "server/backup/local_backup.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/gather.h"
 #include "server/backup/cluster_report.h"
 #include "server/backup/node_report.h"
+#include "server/backup/record_repair.h"
 #include "server/backup/restore_requests.h"
 #include "server/backup/verifier.h"
 
@@ -14,6 +16,8 @@ namespace {
 
 constexpr const char* kReportMethod = "backup.report";
 constexpr int64_t kReportTimeoutUs = 1'200'000;
+/// A report of commits may have megabytes.
+constexpr int64_t kCommitsTimeoutUs = 3'000'000;
 /// During a restore.
 constexpr int64_t kShortTickUs = 200'000;
 
@@ -24,11 +28,10 @@ v1::NodeBackup BareReport(NodeId node, const std::string& problem) {
   return report;
 }
 
-v1::NodeBackup ReportIn(NodeId node, const Result<Bytes>& answer) {
-  if (!answer.ok()) return BareReport(node, "it does not answer");
+v1::NodeBackup ReportIn(const backup::NodeAnswer& answer) {
+  if (!answer.bytes.ok()) return BareReport(answer.node, "it does not answer");
   v1::NodeBackup report;
-  if (report.ParseFromArray(answer->data(), static_cast<int>(answer->size()))) return report;
-  return BareReport(node, "its answer cannot be read");
+  return answer.ParseInto(&report) ? report : BareReport(answer.node, "its answer cannot be read");
 }
 
 Error ShuttingDown() {
@@ -39,7 +42,7 @@ Error ShuttingDown() {
 
 struct LocalBackup::Parts {
   Parts(const backup::Context& its_context, backup::BackupCoordinator::AskNodes ask_nodes)
-      : context(its_context), coordinator(context, std::move(ask_nodes)) {}
+      : context(its_context), coordinator(context, std::move(ask_nodes), objects) {}
 
   backup::ReportSources sources() const {
     return {context, discovery, rounds, coordinator, restore};
@@ -48,9 +51,11 @@ struct LocalBackup::Parts {
   const backup::Context context;
   backup::BackupDiscovery discovery{context};
   backup::BackupRounds rounds{context};
+  backup::ObjectRepair objects{context};
+  backup::RecordRepair records{context};
   backup::BackupCoordinator coordinator;
   backup::RestoreDriver restore{context};
-  backup::Verifier verifier{context};
+  backup::Verifier verifier{context, objects};
   int64_t last_complete_ms = 0;  // see NoteTroubles
 };
 
@@ -62,7 +67,7 @@ LocalBackup::LocalBackup(NodeParts node)
   parts_ = std::make_unique<Parts>(
       backup::Context{*node_.bucket, executor_, node_.replicas, node_.broker, node_.transport,
                       node_.metadata, node_.date, node_.workers, node_.is_current,
-                      node_.leads_controller},
+                      node_.leads_controller, std::bind_front(&LocalBackup::CallNodes, this)},
       std::bind_front(&LocalBackup::AskNodes, this));
 }
 
@@ -113,6 +118,12 @@ void LocalBackup::Tick() {
   if (!is_round) return;
   parts_->discovery.Poll();
   parts_->rounds.StartRound();
+  parts_->objects.Poll();
+  parts_->records.Poll();
+  // A restored log may have transactions before the cluster has a coordinator for them.
+  if (node_.metadata.Get()->FindTopic(kTransactionsTopic) == nullptr) {
+    node_.bucket->SetCommitsWholeBefore(parts_->context.NowMs());
+  }
   MakeReport([this](const v1::NodeBackup& report) {
     // A report has no date while a new leader of the controller writes its first image.
     parts_->last_complete_ms = std::max(parts_->last_complete_ms, report.complete_ms());
@@ -147,17 +158,18 @@ v1::NodeBackup LocalBackup::Report() const {
   return report_;
 }
 
-bool LocalBackup::IsCall(const PeerCall& call) { return call.method == kReportMethod; }
-
-void LocalBackup::AnswerPeer(Callback<Result<Bytes>> reply) {
-  executor_.Post([this, reply = std::move(reply)]() mutable {
-    MakeReport([reply = std::move(reply)](const v1::NodeBackup& report) mutable {
-      reply(Bytes(report.SerializeAsString()));
-    });
-  });
+void LocalBackup::AskNodes(Callback<std::vector<v1::NodeBackup>> done) {
+  CallNodes({kReportMethod, {}},
+            [done = std::move(done)](const std::vector<backup::NodeAnswer>& answers) mutable {
+              std::vector<v1::NodeBackup> reports;
+              std::ranges::transform(answers, std::back_inserter(reports), ReportIn);
+              done(std::move(reports));
+            });
 }
 
-void LocalBackup::AskNodes(Callback<std::vector<v1::NodeBackup>> done) {
+// ---- calls between nodes ----
+
+void LocalBackup::CallNodes(const PeerCall& call, Callback<std::vector<backup::NodeAnswer>> done) {
   const ClusterMetadataPtr metadata = node_.metadata.Get();
   std::vector<NodeId> nodes{node_.broker.self()};
   for (const auto& [id, node] : metadata->nodes) {
@@ -166,17 +178,73 @@ void LocalBackup::AskNodes(Callback<std::vector<v1::NodeBackup>> done) {
     if (id != node_.broker.self() && can_answer) nodes.push_back(id);
   }
   std::ranges::sort(nodes);
-  std::vector<Callback<v1::NodeBackup>> replies =
-      Gather<v1::NodeBackup>(nodes.size(), std::move(done));
+  auto replies = Gather<backup::NodeAnswer>(nodes.size(), std::move(done));
+  const int64_t timeout_us =
+      call.method == backup::kCommitsMethod ? kCommitsTimeoutUs : kReportTimeoutUs;
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (nodes[i] == node_.broker.self()) {
-      MakeReport(std::move(replies[i]));
-      continue;
-    }
     auto on_answer = [node = nodes[i], reply = PostedTo(executor_, std::move(replies[i]))](
-                         const Result<Bytes>& answer) mutable { reply(ReportIn(node, answer)); };
-    node_.transport.Call(nodes[i], {kReportMethod, {}}, kReportTimeoutUs, std::move(on_answer));
+                         Result<Bytes> answer) mutable { reply({node, std::move(answer)}); };
+    if (nodes[i] == node_.broker.self()) {
+      AnswerPeer(call, std::move(on_answer));
+    } else {
+      node_.transport.Call(nodes[i], call, timeout_us, std::move(on_answer));
+    }
   }
+}
+
+bool LocalBackup::IsCall(const PeerCall& call) {
+  return call.method == kReportMethod || call.method == backup::kCommitsMethod ||
+         call.method == backup::kWatermarkMethod || call.method == backup::kRepairMethod;
+}
+
+void LocalBackup::AnswerPeer(const PeerCall& call, Callback<Result<Bytes>> reply) {
+  executor_.Post([this, call, reply = std::move(reply)]() mutable {
+    if (call.method == kReportMethod) {
+      return MakeReport([reply = std::move(reply)](const v1::NodeBackup& report) mutable {
+        reply(Bytes(report.SerializeAsString()));
+      });
+    }
+    if (is_stopped_) return reply(ShuttingDown());
+    if (call.method == backup::kWatermarkMethod) {
+      return AdvanceWatermark(call.payload, std::move(reply));
+    }
+    if (parts_ == nullptr) return reply(Bytes());
+    if (call.method == backup::kCommitsMethod) return reply(parts_->rounds.commit_report());
+    Repair(call.payload);
+    reply(Bytes());
+  });
+}
+
+/// Also without a bucket: the node's logs take part in stamped transactions all the same.
+void LocalBackup::AdvanceWatermark(const Bytes& request, Callback<Result<Bytes>> reply) {
+  v1::bucket::WatermarkRequest asked;
+  if (!asked.ParseFromArray(request.data(), static_cast<int>(request.size()))) {
+    return reply(
+        Error{ErrorCode::kInvalidArgument, "another node sent a message that can't be read"});
+  }
+  if (node_.bucket != nullptr) node_.bucket->SetCommitsWholeBefore(asked.whole_before_ms());
+  // This node's own clock may be wrong, and would make the watermark's dates look like the future.
+  const bucket::AdvanceWatermark command{backup::ReadWatermark(asked.watermark()), asked.date_ms()};
+  node_.replicas.AskAllShards<v1::bucket::WatermarkAnswer>(
+      [command](ShardReplicas& host) { return backup::AdvanceLedLogs(host, command); },
+      [reply = std::move(reply)](const std::vector<v1::bucket::WatermarkAnswer>& shards) mutable {
+        backup::CommitWatermark watermark;
+        v1::bucket::WatermarkAnswer all;
+        for (const v1::bucket::WatermarkAnswer& shard : shards) {
+          watermark.Merge(backup::ReadWatermark(shard.watermark()));
+          all.mutable_newest_commits()->MergeFrom(shard.newest_commits());
+        }
+        backup::WriteWatermark(watermark, all.mutable_watermark());
+        reply(Bytes(all.SerializeAsString()));
+      });
+}
+
+void LocalBackup::Repair(const Bytes& request) {
+  v1::bucket::RepairRequest asked;
+  if (!asked.ParseFromArray(request.data(), static_cast<int>(request.size()))) return;
+  if (asked.tails()) parts_->rounds.RepeatAllNotes();
+  if (asked.images()) parts_->coordinator.WriteImageAgain();
+  backup::RepairChunks(parts_->context, asked);
 }
 
 // ---- operators ----

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 #include "base/timer.h"
 #include "server/backup/backup_admin.h"
@@ -19,6 +20,9 @@ namespace jangada::server {
 
 namespace bucket {
 class Bucket;
+}
+namespace backup {
+struct NodeAnswer;
 }
 
 class LocalBackup final : public BackupAdmin {
@@ -45,7 +49,7 @@ class LocalBackup final : public BackupAdmin {
   void OnMetadata(const ClusterMetadata& before, const ClusterMetadata& now);
 
   static bool IsCall(const PeerCall& call);
-  void AnswerPeer(Callback<Result<Bytes>> reply);
+  void AnswerPeer(const PeerCall& call, Callback<Result<Bytes>> reply);
 
   // BackupAdmin
   void Describe(Callback<Result<v1::DescribeBackupResponse>> done) override;
@@ -67,6 +71,9 @@ class LocalBackup final : public BackupAdmin {
   void Tick();
   void ArmTimer(int64_t delay_us);
   void MakeReport(Callback<v1::NodeBackup> done);
+  void AdvanceWatermark(const Bytes& request, Callback<Result<Bytes>> reply);
+  void Repair(const Bytes& request);
+  void CallNodes(const PeerCall& call, Callback<std::vector<backup::NodeAnswer>> done);
   void AskNodes(Callback<std::vector<v1::NodeBackup>> done);
 
   const NodeParts node_;

@@ -10,9 +10,6 @@
 namespace jangada::server::backup {
 namespace {
 
-constexpr int64_t kLeastBehindMs = 60'000;
-constexpr int64_t kRoundsBehind = 6;
-
 constexpr troubles::Trouble kBehind{.kind = "backup_behind",
                                     .severity = troubles::Severity::kWarning,
                                     .what = "records that are late for the backup",
@@ -141,15 +138,9 @@ void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report,
   }
   troubles::End(kReadOnly);
   NoteTopicsLeftOut(context);
-  if (report.last_sweep().fault_count() > 0) {
-    bucket::NoteTrouble(
-        {ErrorCode::kDataCorrupt,
-         "the last sweep found " + std::to_string(report.last_sweep().fault_count())});
-  }
   const int64_t behind_ms = context.NowMs() - last_complete_ms;
-  const int64_t allowed_ms =
-      std::max(kLeastBehindMs, kRoundsBehind * context.bucket.config().interval_ms);
-  if (report.partitions() == 0 || behind_ms <= allowed_ms) return troubles::End(kBehind);
+  if (report.partitions() == 0 || behind_ms <= context.AllowedLagMs())
+    return troubles::End(kBehind);
   std::string detail = std::to_string(behind_ms / 1000) + " s behind";
   if (report.waiting_compactions() > 0) detail += ", and compaction waits";
   troubles::Note(kBehind, report.problem().empty() ? detail : detail + ": " + report.problem());

@@ -26,13 +26,15 @@ void OffsetNotes::Write(GroupId group, const groups::Coordinator& coordinator, i
     if (kept.topics.empty()) continue;
     const Bytes offsets =
         groups::EncodeCommand(groups::CommitCommand{.group = name, .topics = kept.topics});
-    const uint32_t crc = noted_[name] = Crc32c(offsets.view());
+    const uint32_t crc = noted_[name] =
+        Crc32c(offsets.view()) ^ static_cast<uint32_t>(kept.last_commit);
     const auto known = before.extract(name);
     if (!known.empty() && known.mapped() == crc) continue;
     TailDirectory::ConsumerGroup* changed = note.add_groups();
     changed->set_name(name);
     changed->set_owner(kept.owner);
     changed->set_offsets(offsets.ToString());
+    changed->set_last_commit(kept.last_commit);
   }
   for (const auto& [name, crc] : before) note.add_groups()->set_name(name);
   if (names_all || note.groups_size() > 0) *directory->add_offsets() = std::move(note);

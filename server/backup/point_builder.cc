@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "server/backup/commit_messages.h"
 #include "server/backup/offset_notes.h"
 #include "server/cluster/topic_config.h"
 
@@ -22,6 +23,10 @@ bool WasReplaced(uint64_t term, int64_t term_ms, const Claim& claim, int64_t cla
   return term > 0 && claim.term > term && term_ms - claim_ms <= kReplacedLeaderMs;
 }
 
+std::string KeyOf(const PointQuery& query, const bucket::DatedKey& tail) {
+  return tail.In(bucket::TailsFolder(query.backup, query.generation));
+}
+
 RestorePoint::Fault UndecodableState(const PointQuery& query, const std::string& what) {
   return {bucket::TailsFolder(query.backup, query.generation) + "*",
           "has " + what + " that cannot be decoded"};
@@ -33,6 +38,24 @@ bool IsUploaded(const TopicInfo& topic) {
   if (!topic.configs.contains("remote.log.copy.disable")) return true;
   const Result<TopicConfig> config = ParseTopicConfig(ValidOverrides(topic.configs));
   return !config.ok() || config->uploads;
+}
+
+/// What a group or a queue did after the date may have had results that the restore loses: plain
+/// records behind a partition's end, or a transaction that is dropped.
+std::optional<int64_t> ChoosePositions(const RestorePoint& point, const bucket::Tuning& tuning) {
+  const bool is_earliest = point.query.takes_earliest_positions;
+  int64_t date_ms = is_earliest ? point.earliest_complete_ms : point.complete_ms;
+  if (date_ms == 0) date_ms = point.newest_ms;
+  const std::vector<int64_t>& commits_ms =
+      is_earliest ? point.transactions.pending_ms : point.transactions.dropped_ms;
+  const auto recent =
+      std::ranges::lower_bound(commits_ms, point.latest_complete_ms - tuning.lagging_ms);
+  if (recent != commits_ms.end()) date_ms = std::min(date_ms, *recent);
+  date_ms = std::max<int64_t>(0, date_ms - tuning.positions_margin_ms);
+  // A commit is mostly decided a moment before its marker misses a tail. The margin covers it.
+  const int64_t tolerated_ms = is_earliest ? 0 : tuning.positions_margin_ms / 4;
+  const std::optional<int64_t> taken_ms = point.query.positions_ms;
+  return !taken_ms || date_ms < *taken_ms - tolerated_ms ? std::optional(date_ms) : std::nullopt;
 }
 
 void FindUndecodableStates(RestorePoint* point) {
@@ -65,7 +88,8 @@ void PointBuilder::Notes::AddPiece(const TailDirectory::Piece& piece, int64_t da
   first_piece_ms = date_ms;
 }
 
-PointBuilder::PointBuilder(RestorePoint* point) : point_(*point) {
+PointBuilder::PointBuilder(RestorePoint* point, const bucket::Tuning& tuning)
+    : point_(*point), lagging_ms_(tuning.lagging_ms) {
   for (const auto& topic : point_.image.StoredTopics()) {
     const bool is_uploaded = IsUploaded(*topic);
     for (const PartitionInfo& partition : topic->partitions) {
@@ -86,7 +110,7 @@ bool PointBuilder::IsOpen(const Group& group) const {
 bool PointBuilder::Needs(int64_t date_ms) const {
   if (open_ > 0 || date_ms >= point_.newest_ms - kReplacedLeaderMs) return true;
   if (!wants_all_) return false;
-  if (date_ms >= positions_ms_ - kReplacedLeaderMs) return true;
+  if (date_ms >= positions_ms_ - kReplacedLeaderMs || date_ms >= commits_floor_ms_) return true;
   // Where the tail with an index is lost, an older index is better than none.
   return date_ms >= point_.floor_ms || std::ranges::any_of(groups_, [](const auto& entry) {
            const auto notes = entry.second.notes.find(entry.second.term);
@@ -96,8 +120,11 @@ bool PointBuilder::Needs(int64_t date_ms) const {
 
 void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& directory) {
   const int64_t date_ms = oldest_ms_ = tail.name.date_ms;
-  point_.newest_ms = std::max(point_.newest_ms, date_ms);
   expected_.erase({tail.name.node, date_ms});
+  // Its node's clock was slow. Its watermark counts on objects from after the moment.
+  if (directory.watermark().uploaded_ms() > point_.query.until_ms) return;
+  point_.newest_ms = std::max(point_.newest_ms, date_ms);
+  point_.last_tails.try_emplace(tail.name.node, date_ms);
   if (directory.previous_ms() > 0) expected_.emplace(tail.name.node, directory.previous_ms());
   const std::vector<Claim> claims = ReadClaims(directory, date_ms);
   DropReplacedLeaders(claims, date_ms);
@@ -112,8 +139,66 @@ void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& dire
   if (!wants_all_) return;
   const bool is_later = HasLaterPositions(date_ms, directory);
   for (const auto& note : directory.partitions()) AddNote(note, date_ms, is_later);
-  for (const auto& note : directory.offsets()) AddOffsets(note, is_later);
+  for (const auto& note : directory.offsets()) {
+    AddOffsets(note, is_later);
+    if (is_later) AddCommittedOffsets(note, claims);
+  }
+  AddCommits(tail, directory);
   if (tail.bytes > tail.name.head_bytes) point_.tails.push_back(tail);
+  if (!point_.query.locates) return;
+  for (const auto& note : directory.partitions()) {
+    if (GroupId(note.group()) != point_.query.locates || note.piece().bytes() == 0) continue;
+    point_.pieces.push_back({PlaceOf(directory, &note, tail.name, KeyOf(point_.query, tail.name)),
+                             note.piece().base_offset(), note.piece().end_offset()});
+  }
+}
+
+/// A commit is a fact whichever leader has noted it. Newer tails mostly have the higher watermark,
+/// so few blocks of commits are read.
+void PointBuilder::AddCommits(const RestorePoint::Tail& tail, const TailDirectory& directory) {
+  RestorePoint::Transactions& transactions = point_.transactions;
+  transactions.watermark.Merge(ReadWatermark(directory.watermark()));
+  const HighestStamps& passed = transactions.watermark.through;
+  if (directory.commits().bytes() > 0 &&
+      !passed.CoversAll(ReadStamps(directory.newest_commits()))) {
+    transactions.blocks.push_back(
+        PlaceOf(directory, nullptr, tail.name, KeyOf(point_.query, tail.name)));
+    commits_floor_ms_ = std::min(commits_floor_ms_, tail.name.date_ms);
+  }
+  if (directory.previous_ms() > 0 &&
+      !passed.CoversAll(ReadStamps(directory.newest_earlier_commits()))) {
+    commits_floor_ms_ = std::min(commits_floor_ms_, directory.previous_ms());
+  }
+}
+
+void PointBuilder::AddCommittedOffsets(const TailDirectory::OffsetsNote& note,
+                                       const std::vector<Claim>& claims) {
+  const auto claim = std::ranges::find(claims, GroupId(note.group()), &Claim::group);
+  if (claim == claims.end()) return;
+  for (const TailDirectory::ConsumerGroup& group : note.groups()) {
+    if (group.last_commit() == 0) continue;
+    LaterOffsets& known = committed_offsets_[claim->group][group.name()];
+    // Of two tails with the same last commit, the older has fewer plain commits behind that.
+    if (group.last_commit() == known.group.last_commit() ||
+        std::pair(claim->term, group.last_commit()) >
+            std::pair(known.term, known.group.last_commit())) {
+      known = {std::max(claim->term, known.term), group};
+    }
+  }
+}
+
+/// A kept transaction needs its offsets, also if it is later than the date of the positions.
+void PointBuilder::TakeCommittedOffsets(GroupId shard, const Group& group) {
+  for (auto& [name, later] : committed_offsets_[shard]) {
+    TailDirectory::ConsumerGroup& taken = point_.offsets[shard][name];
+    if (later.group.last_commit() == taken.last_commit() ||
+        std::pair(later.term, later.group.last_commit()) <
+            std::pair(group.position.term, taken.last_commit())) {
+      continue;
+    }
+    taken = std::move(later.group);
+    point_.transactions.exact_groups[name] = kNever;
+  }
 }
 
 bool PointBuilder::HasLaterPositions(int64_t date_ms, const TailDirectory& directory) const {
@@ -121,8 +206,9 @@ bool PointBuilder::HasLaterPositions(int64_t date_ms, const TailDirectory& direc
 }
 
 void PointBuilder::AddDamaged(const bucket::DatedKey& name, const std::string& key) {
-  point_.faults.push_back({key, "is damaged"});
+  damaged_.emplace_back(name.date_ms, key);
   expected_.erase({name.node, name.date_ms});
+  point_.last_tails.try_emplace(name.node, name.date_ms);
   oldest_ms_ = name.date_ms;
 }
 
@@ -138,7 +224,12 @@ void PointBuilder::DropReplacedLeaders(const std::vector<Claim>& claims, int64_t
     }
     if (!IsOpen(group)) ++open_;
     if (drops_all) {
-      group = {.is_partition = group.is_partition, .is_uploaded = group.is_uploaded};
+      // Its dates were wrong, but its records are true, and the watermark may count on them.
+      group = {
+          .is_partition = group.is_partition,
+          .is_uploaded = group.is_uploaded,
+          .replaced_term = std::max(group.replaced_term, group.complete_ms > 0 ? group.term : 0),
+          .notes = std::move(group.notes)};
       later_offsets_.erase(claim.group);
     }
     group.position = {};
@@ -208,6 +299,7 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
     notes.log_start_offset = note.log_start_offset();
     notes.empty_at = note.empty_at();
     notes.clean_point = note.clean_point();
+    if (note.has_stable_offset()) notes.stable_offset = note.stable_offset();
   }
   if (!notes.chunks && !note.chunks().empty()) {
     notes.chunks = bucket::BucketState::Decode(note.chunks());
@@ -230,14 +322,18 @@ void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, bool is_la
 
 PartitionPoint PointBuilder::PointOf(const Group& group) const {
   using Lack = PartitionPoint::Lack;
-  const auto found = group.notes.find(group.term);
+  // No successor of the replaced leader is complete yet.
+  const uint64_t term = std::max(group.term, group.complete_ms > 0 ? group.replaced_term : 0);
+  const auto found = group.notes.find(term);
   if (found == group.notes.end()) return {};
   const Notes& notes = found->second;
-  PartitionPoint point{.term = group.term,
+  PartitionPoint point{.term = term,
                        .complete_ms = group.complete_ms,
                        .lack = group.complete_ms > 0 ? Lack::kNothing : Lack::kUploading,
                        .chunks = notes.chunks,
-                       .log_start_offset = std::max<int64_t>(notes.log_start_offset, 0)};
+                       .log_start_offset = std::max<int64_t>(notes.log_start_offset, 0),
+                       .stable_offset = notes.stable_offset};
+  if (group.complete_ms > 0 && group.complete_ms < point_.complete_ms) point.lack = Lack::kBehind;
   PartitionBackup backup{.chunks = notes.chunks.value_or(bucket::BucketState()),
                          .log_start_offset = point.log_start_offset};
   backup.chunks.Trim(backup.log_start_offset, kNever);
@@ -275,7 +371,12 @@ PartitionPoint PointBuilder::PointOf(const Group& group) const {
   return point;
 }
 
-void PointBuilder::FindMissingTails() {
+/// Tails before the floor are read only to find replaced leaders, so a restore does without one.
+void PointBuilder::FindLostTails() {
+  for (auto& [date_ms, key] : damaged_) {
+    if (date_ms >= point_.floor_ms || open_ > 0)
+      point_.faults.push_back({std::move(key), "is damaged"});
+  }
   const std::string folder = bucket::TailsFolder(point_.query.backup, point_.query.generation);
   for (const auto& [node, date_ms] : expected_) {
     if (date_ms < std::max(oldest_ms_, point_.floor_ms)) continue;
@@ -285,27 +386,44 @@ void PointBuilder::FindMissingTails() {
   }
 }
 
+void PointBuilder::FindCompleteDates() {
+  std::vector<int64_t> dates_ms;
+  for (const auto& [id, group] : groups_) {
+    if (group.is_partition && group.is_uploaded && group.complete_ms > 0) {
+      dates_ms.push_back(group.complete_ms);
+    }
+  }
+  if (dates_ms.empty()) return;
+  std::ranges::sort(dates_ms);
+  point_.earliest_complete_ms = dates_ms.front();
+  point_.latest_complete_ms = dates_ms.back();
+  point_.complete_ms = *std::ranges::lower_bound(dates_ms, dates_ms.back() - lagging_ms_);
+}
+
 void PointBuilder::Finish() {
-  int64_t complete_ms = kNever;
+  FindCompleteDates();
   point_.repeats_from_ms = positions_ms_;
   for (const auto& [id, group] : groups_) {
     point_.repeats_from_ms = std::min(point_.repeats_from_ms, group.position.date_ms);
-    if (group.is_partition && group.is_uploaded && group.complete_ms > 0) {
-      complete_ms = std::min(complete_ms, group.complete_ms);
-    }
     if (!wants_all_) continue;
-    if (group.is_partition) point_.partitions[id] = PointOf(group);
-    if (!group.is_partition && !group.position.is_found) point_.offsets[id] = later_offsets_[id];
+    point_.positions[id] = {.taken_ms = std::min(group.position.date_ms, positions_ms_),
+                            .newest_ms = group.term_ms,
+                            .is_unknown = group.term == 0 && !group.is_chosen};
+    if (group.is_partition) {
+      point_.partitions[id] = PointOf(group);
+      continue;
+    }
+    if (!group.position.is_found) point_.offsets[id] = later_offsets_[id];
+    TakeCommittedOffsets(id, group);
   }
-  point_.complete_ms = complete_ms == kNever ? 0 : complete_ms;
   point_.positions_ms = positions_ms_;
-  point_.floor_ms = std::min(point_.floor_ms, point_.newest_ms);
+  point_.floor_ms = std::min({point_.floor_ms, point_.newest_ms, commits_floor_ms_});
   // The positions lie before the first tail, so those of a later moment may need any.
   if (wants_all_ && point_.floor_ms > positions_ms_) {
     point_.floor_ms = std::min(point_.floor_ms, oldest_ms_);
   }
   point_.reaches_floor = point_.newest_ms > 0 && oldest_ms_ <= point_.floor_ms;
-  if (wants_all_) FindMissingTails();
+  if (wants_all_) FindLostTails();
   std::ranges::reverse(point_.tails);
 }
 

@@ -10,10 +10,14 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "server/backup/restore_point.h"
+#include "server/bucket/bucket.h"
 
 namespace jangada::server::backup {
 
@@ -21,7 +25,7 @@ class PointBuilder {
  public:
   /// `point` has its query and its image. Without the query's `positions_ms` the builder stops as
   /// soon as it knows `complete_ms`.
-  explicit PointBuilder(RestorePoint* point);
+  explicit PointBuilder(RestorePoint* point, const bucket::Tuning& tuning = {});
 
   /// Whether a tail of that date, the next older one, is still needed.
   bool Needs(int64_t date_ms) const;
@@ -35,6 +39,7 @@ class PointBuilder {
     int64_t log_start_offset = -1;  // -1: nothing
     int64_t empty_at = 0;
     int64_t clean_point = 0;
+    std::optional<int64_t> stable_offset = {};
     std::optional<bucket::BucketState> chunks = {};
     bool was_incomplete = false;
     // The newest pieces, as far back as they are without a hole.
@@ -60,10 +65,11 @@ class PointBuilder {
   };
   struct Group {
     bool is_partition = true;
-    bool is_uploaded = true;  // else no date of positions would bring its records back
-    uint64_t term = 0;        // the chosen one; until is_chosen, the newest
-    int64_t term_ms = 0;      // the date of the tail that gave it
-    bool is_chosen = false;   // or the group did not exist yet
+    bool is_uploaded = true;     // else no date of positions would bring its records back
+    uint64_t term = 0;           // the chosen one; until is_chosen, the newest
+    int64_t term_ms = 0;         // the date of the tail that gave it
+    bool is_chosen = false;      // or the group did not exist yet
+    uint64_t replaced_term = 0;  // of a leader whose last tails were complete, and do not count
     int64_t complete_ms = 0;
     std::map<uint64_t, Notes> notes = {};
     Position position = {};
@@ -71,6 +77,12 @@ class PointBuilder {
     // The least of the tails that give its records.
     int64_t floor_ms = std::numeric_limits<int64_t>::max();
     int64_t erased_ms = std::numeric_limits<int64_t>::max();
+  };
+
+  /// A consumer group's offsets, from a tail behind positions_ms.
+  struct LaterOffsets {
+    uint64_t term = 0;
+    TailDirectory::ConsumerGroup group;
   };
 
   bool IsOpen(const Group& group) const;
@@ -81,19 +93,33 @@ class PointBuilder {
   bool HasLaterPositions(int64_t date_ms, const TailDirectory& directory) const;
   void AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms, bool is_later);
   void AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later);
+  void AddCommits(const RestorePoint::Tail& tail, const TailDirectory& directory);
+  void AddCommittedOffsets(const TailDirectory::OffsetsNote& note,
+                           const std::vector<Claim>& claims);
+  void TakeCommittedOffsets(GroupId shard, const Group& group);
+  void FindCompleteDates();
   PartitionPoint PointOf(const Group& group) const;
-  void FindMissingTails();
+  void FindLostTails();
 
   RestorePoint& point_;
+  const int64_t lagging_ms_;
   const bool wants_all_ = point_.query.positions_ms.has_value();
   const int64_t positions_ms_ = point_.query.positions_ms.value_or(point_.query.until_ms);
 
   std::map<GroupId, Group> groups_;
   size_t open_ = 0;                                  // of those
   std::map<GroupId, ConsumerGroups> later_offsets_;  // as `later_queues`
+  /// Of groups whose transactions have committed behind positions_ms, as of the last of those.
+  std::map<GroupId, std::map<std::string, LaterOffsets>> committed_offsets_;
+  int64_t commits_floor_ms_ = std::numeric_limits<int64_t>::max();
   int64_t oldest_ms_ = 0;
+  std::vector<std::pair<int64_t, std::string>> damaged_;  // the dates and keys of tails
   std::set<std::pair<NodeId, int64_t>> expected_;  // tails that a later one names as its previous
 };
+
+/// The date from which groups and queues are to go on, if the point must be built again with it.
+/// Call it after DropIncompleteCommits.
+std::optional<int64_t> ChoosePositions(const RestorePoint& point, const bucket::Tuning& tuning);
 
 /// Whether the topic's settings let its records into the backup.
 bool IsUploaded(const TopicInfo& topic);

@@ -10,6 +10,7 @@
 #include "base/steps.h"
 #include "server/backup/catalog.h"
 #include "server/backup/point_builder.h"
+#include "server/backup/point_commits.h"
 #include "server/backup/prefetcher.h"
 #include "server/bucket/envelope.h"
 #include "server/controller/records.h"
@@ -99,7 +100,7 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
   void BeginPass() {
     pass_ = point_;
-    builder_ = std::make_unique<PointBuilder>(&pass_);
+    builder_ = std::make_unique<PointBuilder>(&pass_, context_.bucket.tuning());
     prefetcher_ = std::make_unique<Prefetcher>(context_.store(), context_.executor);
     tails_.clear();
     ListTails(bucket::KeyBefore(TailsFolder(), query().until_ms));
@@ -107,6 +108,12 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
   std::string TailsFolder() const {
     return bucket::TailsFolder(query().backup, query().generation);
+  }
+
+  bool IsTooLate(const bucket::DatedKey& tail) const {
+    const auto last = query().last_tails.find(tail.node);
+    return last == query().last_tails.end() ? !query().last_tails.empty()
+                                            : tail.date_ms > last->second;
   }
 
   void ListTails(std::string after) {
@@ -119,7 +126,7 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
     next_page_ = listing->has_more ? listing->objects.back().key : "";
     for (const storage::ObjectListing::Object& object : listing->objects) {
       const std::optional<bucket::DatedKey> name = bucket::DatedKey::Parse(object.key);
-      if (!name) continue;
+      if (!name || IsTooLate(*name)) continue;
       tails_.push_back({*name, object.size});
       prefetcher_->Add({object.key, storage::ByteRange{0, name->head_bytes}}, name->head_bytes);
     }
@@ -128,7 +135,7 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
   void ReadTail() {
     if (tails_.empty() && !next_page_.empty()) return ListTails(next_page_);
-    if (tails_.empty() || !builder_->Needs(tails_.front().name.date_ms)) return EndPass();
+    if (tails_.empty() || !builder_->Needs(tails_.front().name.date_ms)) return BeginCommits();
     prefetcher_->Next(std::bind_front(&PointLoader::OnTail, shared_from_this()));
   }
 
@@ -148,21 +155,50 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
     ReadTail();
   }
 
-  /// The first pass only finds the date from which the positions are taken.
-  void EndPass() {
+  // ---- the pending commits ----
+
+  void BeginCommits() {
     builder_->Finish();
-    if (query().positions_ms) {
-      FindUndecodableStates(&pass_);
-      return done_(std::make_shared<const RestorePoint>(std::move(pass_)));
+    ledger_ = {};
+    prefetcher_ = std::make_unique<Prefetcher>(context_.store(), context_.executor);
+    for (const BlockPlace& block : pass_.transactions.blocks) {
+      prefetcher_->Add({block.key, block.range}, block.range.size);
     }
-    const int64_t complete_ms = pass_.complete_ms > 0 ? pass_.complete_ms : pass_.newest_ms;
-    point_.query.positions_ms =
-        std::max<int64_t>(0, complete_ms - context_.bucket.tuning().positions_margin_ms);
-    BeginPass();
+    ReadCommits(0);
+  }
+
+  void ReadCommits(size_t number) {
+    if (number == pass_.transactions.blocks.size()) return EndPass();
+    prefetcher_->Next(std::bind_front(&PointLoader::OnCommits, shared_from_this(), number));
+  }
+
+  void OnCommits(size_t number, const Result<Bytes>& block) {
+    const BlockPlace& place = pass_.transactions.blocks[number];
+    const Result<CommitsMessage> commits =
+        block.ok() ? DecodeCommits(block->view(), place) : block.error();
+    if (!commits.ok() && !IsDamage(commits.error())) return done_(commits.error());
+    if (commits.ok()) ledger_.Add(*commits, pass_.transactions.watermark);
+    if (!commits.ok()) pass_.faults.push_back({place.key, "is damaged"});
+    ReadCommits(number + 1);
+  }
+
+  /// The first pass only finds the date from which the positions are taken. A commit that the
+  /// second drops may move that date back.
+  void EndPass() {
+    DropIncompleteCommits(ledger_, &pass_);
+    const std::optional<int64_t> positions_ms =
+        has_given_positions_ ? std::nullopt : ChoosePositions(pass_, context_.bucket.tuning());
+    if (positions_ms) {
+      point_.query.positions_ms = positions_ms;
+      return BeginPass();
+    }
+    FindUndecodableStates(&pass_);
+    done_(std::make_shared<const RestorePoint>(std::move(pass_)));
   }
 
   const Context& context_;
   RestorePoint point_;  // without what tails say
+  const bool has_given_positions_ = query().positions_ms.has_value();
   Callback<Result<PointPtr>> done_;
   std::deque<storage::ObjectListing::Object> listed_;  // images
   std::vector<std::string> damaged_images_;
@@ -173,6 +209,7 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
   std::unique_ptr<Prefetcher> prefetcher_;
   std::deque<RestorePoint::Tail> tails_;
   std::string next_page_;
+  CommitLedger ledger_;
 };
 
 }  // namespace

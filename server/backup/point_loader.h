@@ -1,5 +1,6 @@
-// Reads a RestorePoint from the bucket: the image, and the directories of the tails. Its requests
-// grow with the tails of one chunk_age_ms, and neither with the history nor with the partitions.
+// Reads a RestorePoint from the bucket: the image, the directories of the tails, and the pending
+// commits. Its requests grow with the tails of one chunk_age_ms, and neither with the history nor
+// with the partitions.
 #pragma once
 
 #include <memory>

@@ -58,7 +58,11 @@ void RestoreDriver::Poll() {
 
 void RestoreDriver::Load(const BackupState& backup) {
   LoadPoint(context_,
-            {backup.id, restore_.source_generation, restore_.until_ms, restore_.positions_ms},
+            {.backup = backup.id,
+             .generation = restore_.source_generation,
+             .until_ms = restore_.until_ms,
+             .positions_ms = restore_.positions_ms,
+             .last_tails = restore_.last_tails},
             [this, hold = polling_.Set()](const Result<PointPtr>& point) {
               hold.Release();
               if (!point.ok()) return OnFailed(point.error());
@@ -113,7 +117,8 @@ void RestoreDriver::OnFailed(const Error& error) {
   if (error.code == ErrorCode::kNotLeader || error.code == ErrorCode::kTimeout) return;
   problem_ = error.message;
   if (error.code == ErrorCode::kDataCorrupt) {
-    problem_ += "; put it back, or apply the plan again with --skip-damaged";
+    problem_ +=
+        "; put it back, or apply the plan again with --skip-damaged, which may tear transactions";
   }
   troubles::Note(kStalled, problem_);
   pause_until_us_ = context_.executor.NowUs() + kPauseUs;

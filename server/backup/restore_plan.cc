@@ -1,8 +1,11 @@
 #include "server/backup/restore_plan.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
+#include <utility>
 
+#include "server/backup/plan_losses.h"
 #include "server/cluster/queue_set.h"
 #include "server/controller/backup_changes.h"
 #include "server/security/security_state.h"
@@ -20,6 +23,7 @@ const char* Describe(PartitionPoint::Lack lack) {
     case PartitionPoint::Lack::kNoTail: return "all records: none was uploaded yet";
     case PartitionPoint::Lack::kUploading: return "its later records: they were not uploaded yet";
     case PartitionPoint::Lack::kLostTail: return "its later records: a tail is missing or damaged";
+    case PartitionPoint::Lack::kBehind: return "its later records: its uploads had stopped";
     case PartitionPoint::Lack::kNotUploaded:
       return "all records that were on the disks: remote.log.copy.disable is set";
   }
@@ -69,7 +73,33 @@ void AddCounts(const RestorePoint& point, v1::RestorePlan* plan) {
 
 uint64_t FirstTermOf(const RestorePoint& point) { return point.max_term + kTermsAhead; }
 
-v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadata) {
+void AddLostChunks(const v1::Verification& check, v1::RestorePlan* plan) {
+  // A topic in the trash may have the name of another.
+  std::map<std::pair<std::string, int32_t>, const v1::Verification::Fault*> first_lost;
+  for (const v1::Verification::Fault& fault : check.faults()) {
+    const std::optional<bucket::ParsedChunkKey> key = bucket::ParseChunkKey(fault.key());
+    if (!key) continue;
+    const v1::Verification::Fault*& first = first_lost[{key->topic.ToString(), key->partition}];
+    if (first == nullptr || fault.base_offset() < first->base_offset()) first = &fault;
+  }
+  for (v1::RestorePlan::Topic& topic : *plan->mutable_topics()) {
+    for (v1::RestorePlan::Partition& partition : *topic.mutable_partitions()) {
+      const auto lost = first_lost.find({topic.topic_id(), partition.partition()});
+      if (lost == first_lost.end()) continue;
+      partition.set_missing("records from offset " + std::to_string(lost->second->base_offset()) +
+                            ": a chunk " + lost->second->what() +
+                            (partition.missing().empty() ? "" : "; " + partition.missing()));
+      partition.set_may_tear(true);
+    }
+  }
+  if (first_lost.empty()) return;
+  plan->add_tears(
+      "transactions with records in lost chunks are torn; `jangada bucket verify` lists "
+      "those chunks");
+}
+
+v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadata,
+                       const bucket::Tuning& tuning) {
   v1::RestorePlan plan;
   plan.set_backup_id(point.query.backup.ToString());
   plan.set_source_cluster_id(point.image.cluster_id.ToString());
@@ -83,6 +113,9 @@ v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadat
     if (topic->kind == TopicKind::kRecords) AddTopic(point, *topic, metadata, &plan);
   }
   AddCounts(point, &plan);
+  plan.set_aborted_transactions(static_cast<int32_t>(point.transactions.dropped_ms.size()));
+  AddTears(point, &plan);
+  AddRepeats(point, tuning, &plan);
   for (size_t i = 0; i < std::min(point.faults.size(), kFaultsShown); ++i) {
     plan.add_warnings("the object " + point.faults[i].key + " " + point.faults[i].what +
                       ", so records, positions or settings from its date on may be lost");

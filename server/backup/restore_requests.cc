@@ -1,6 +1,7 @@
 #include "server/backup/restore_requests.h"
 
 #include <algorithm>
+#include <cmath>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "base/invalid.h"
 #include "base/log.h"
 #include "base/steps.h"
+#include "server/backup/bucket_walk.h"
 #include "server/backup/catalog.h"
 #include "server/backup/point_loader.h"
 #include "server/backup/restore_plan.h"
@@ -16,6 +18,8 @@
 
 namespace jangada::server::backup {
 namespace {
+
+constexpr double kMostCheckedChunks = 10'000;
 
 Status CheckSilent(const Context& context, const Owner& owner) {
   const int64_t silent_ms = context.NowMs() - owner.wrote_ms;
@@ -35,39 +39,92 @@ Error DoesNotReachBack() {
 
 // ---- the plan ----
 
-/// `asked_ms`: the moment that the operator has named; 0: the newest.
-void PlanFrom(const Context& context, const Uuid& backup, const Owner& owner, int64_t asked_ms,
-              Callback<Result<v1::RestorePlan>> done) {
+/// About: a page of a level stands for that power of `page_extents`.
+double CountChunks(const RestorePoint& point, const bucket::Tuning& tuning) {
+  double count = 0;
+  for (const auto& [group, partition] : point.partitions) {
+    for (const bucket::Extent& extent : partition.backup->chunks.index().extents) {
+      count += std::pow(static_cast<double>(tuning.page_extents), std::max(extent.level, 0));
+    }
+  }
+  return count;
+}
+
+/// The check takes a request for every 32 chunks. The time of a plan must not grow with the
+/// history.
+void FindLostChunks(const Context& context, const PointPtr& point, v1::RestorePlan& plan,
+                    const Next& next) {
+  if (CountChunks(*point, context.bucket.tuning()) > kMostCheckedChunks) {
+    plan.add_warnings(
+        "the backup has too many chunks for the plan to look for each; `jangada bucket verify "
+        "--quick` does that");
+    return next();
+  }
+  const auto check = std::make_shared<v1::Verification>();
+  BucketWalk::Run(context, {.newest = point}, check, [check, &plan, next](const Status& walked) {
+    AddLostChunks(*check, &plan);
+    next(walked);
+  });
+}
+
+void AddOwner(const Owner& owner, const PointQuery& query, bool goes_back, v1::RestorePlan* plan) {
+  plan->set_owner_generation(owner.generation);
+  plan->set_owner_wrote_ms(owner.wrote_ms);
+  plan->set_goes_back(goes_back);
+  if (!owner.has_object) {
+    plan->add_warnings(
+        "the object " + bucket::OwnerKey(query.backup, owner.generation) +
+        " is missing; it only names the owner, so the restore loses nothing by that");
+  }
+  if (goes_back) return;
+  if (owner.wrote_ms > query.until_ms) {
+    plan->add_warnings(
+        "the backup has tails with dates in the future, which are left out; check "
+        "this cluster's clocks");
+  }
+  if (plan->generation() < owner.generation && !owner.is_this_cluster) {
+    plan->add_warnings(
+        "another cluster took the backup over, and has not backed itself up; what "
+        "was written to it is left out");
+  }
+}
+
+Status CheckReachesBack(const Result<PointPtr>& point, const v1::PlanRestoreRequest& request) {
+  const bool is_gone =
+      point.ok() ? !(*point)->reaches_floor : point.error().code == ErrorCode::kNotFound;
+  if (is_gone && (request.until_ms() > 0 || request.positions_ms() > 0)) return DoesNotReachBack();
+  if (!point.ok()) return point.error();
+  if (request.positions_ms() <= (*point)->complete_ms) return {};
+  return Invalid(
+      "groups and queues cannot go on from a time after that up to which the backup is complete, "
+      "since they would skip work; choose an earlier one");
+}
+
+void PlanFrom(const Context& context, const Uuid& backup, const Owner& owner,
+              const v1::PlanRestoreRequest& request, Callback<Result<v1::RestorePlan>> done) {
+  const bool goes_back = request.until_ms() > 0;
   // A tail from the future is from a time when most clocks were wrong, and older than it says.
-  const int64_t until_ms = asked_ms > 0 ? asked_ms : context.NowMs() + ClusterClock::kFarMs;
-  auto on_point = [=, &context, done = std::move(done)](const Result<PointPtr>& point) mutable {
-    const bool is_gone =
-        point.ok() ? !(*point)->reaches_floor : point.error().code == ErrorCode::kNotFound;
-    if (is_gone && asked_ms > 0) return done(DoesNotReachBack());
-    if (!point.ok()) return done(point.error());
-    v1::RestorePlan plan = PlanOf(**point, *context.metadata.Get());
-    plan.set_url(context.bucket.config().url);
-    plan.set_owner_generation(owner.generation);
-    plan.set_owner_wrote_ms(owner.wrote_ms);
-    plan.set_goes_back(asked_ms > 0);
-    if (!owner.has_object) {
-      plan.add_warnings(
-          "the object " + bucket::OwnerKey(backup, owner.generation) +
-          " is missing; it only names the owner, so the restore loses nothing by that");
-    }
-    if (asked_ms == 0 && owner.wrote_ms > until_ms) {
-      plan.add_warnings(
-          "the backup has tails with dates in the future, which are left out; check "
-          "this cluster's clocks");
-    }
-    if (asked_ms == 0 && plan.generation() < owner.generation && !owner.is_this_cluster) {
-      plan.add_warnings(
-          "another cluster took the backup over, and has not backed itself up; what "
-          "was written to it is left out");
-    }
-    done(std::move(plan));
+  PointQuery query{backup, owner.generation,
+                   goes_back ? request.until_ms() : context.NowMs() + ClusterClock::kFarMs};
+  if (request.positions_ms() > 0) query.positions_ms = request.positions_ms();
+  struct Planned {
+    PointPtr point;
+    v1::RestorePlan plan;
   };
-  LoadLatestPoint(context, {backup, owner.generation, until_ms}, std::move(on_point));
+  Steps<Planned>()
+      .Then([&context, query, request](Planned& planned, const Next& next) {
+        LoadLatestPoint(context, query, [&planned, request, next](const Result<PointPtr>& point) {
+          if (point.ok()) planned.point = *point;
+          next(CheckReachesBack(point, request));
+        });
+      })
+      .Then([=, &context](Planned& planned, const Next& next) {
+        planned.plan = PlanOf(*planned.point, *context.metadata.Get(), context.bucket.tuning());
+        planned.plan.set_url(context.bucket.config().url);
+        AddOwner(owner, query, goes_back, &planned.plan);
+        FindLostChunks(context, planned.point, planned.plan, next);
+      })
+      .RunAndAnswer(std::move(done), [](Planned& planned) { return std::move(planned.plan); });
 }
 
 // ---- applying it ----
@@ -152,7 +209,12 @@ Status CheckClusterMayRestore(const ClusterMetadata& metadata) {
 
 /// Completes `change` with what the restore point says, if that is still what the plan counted on.
 Status AddPoint(const RestorePoint& point, const v1::ApplyRestoreRequest& request,
-                BackupChange* change) {
+                uint32_t feature_level, BackupChange* change) {
+  const bool has_stamps =
+      point.image.feature_level >= kStampsFeatureLevel || point.transactions.are_used();
+  if (has_stamps && feature_level < kStampsFeatureLevel) {
+    return NeedsFeatureLevel(kStampsFeatureLevel, feature_level);
+  }
   // A sweep has taken a part of it.
   if (point.complete_ms < request.plan().complete_ms() ||
       (request.plan().goes_back() && !point.reaches_floor)) {
@@ -163,6 +225,7 @@ Status AddPoint(const RestorePoint& point, const v1::ApplyRestoreRequest& reques
   if (std::optional<RestoreState>& restore = change->state.restore) {
     restore->first_term = FirstTermOf(point);
     restore->repeats_from_ms = point.repeats_from_ms;
+    if (has_stamps) restore->last_tails = point.last_tails;
   }
   log::Info("restoring from the bucket backup={} generation={} until_ms={} rehearsal={}",
             change->state.id.ToString(), point.query.generation, point.query.until_ms,
@@ -180,8 +243,9 @@ void PrepareRestore(const Context& context, const v1::ApplyRestoreRequest& reque
       .Then([&context, query](PointPtr& point, const Next& next) {
         LoadPoint(context, query, next.Into(point));
       })
-      .Then(
-          [request, &change](const PointPtr& point) { return AddPoint(*point, request, &change); })
+      .Then([&context, request, &change](const PointPtr& point) {
+        return AddPoint(*point, request, context.metadata.Get()->feature_level, &change);
+      })
       .Then([&context, request, &change](const Next& next) {
         request.rehearse() ? next() : ClaimForRestore(context, request, change.state, next);
       })
@@ -223,7 +287,8 @@ Status CheckTakeOverLosesNothing(const Context& context, const BackupState& back
 
 void PlanRestore(const Context& context, const v1::PlanRestoreRequest& request,
                  Callback<Result<v1::RestorePlan>> done) {
-  if (request.until_ms() < 0) return done(Invalid("the moment to restore lies before 1970"));
+  if (request.until_ms() < 0 || request.positions_ms() < 0)
+    return done(Invalid("the moment to restore lies before 1970"));
   struct Found {
     Uuid backup;
     Owner owner;
@@ -237,7 +302,7 @@ void PlanRestore(const Context& context, const v1::PlanRestoreRequest& request,
         FindOwner(context, found.backup, next.Into(found.owner));
       })
       .Then([&context, request](Found& found, const Next& next) {
-        PlanFrom(context, found.backup, found.owner, request.until_ms(), next.Into(found.plan));
+        PlanFrom(context, found.backup, found.owner, request, next.Into(found.plan));
       })
       .RunAndAnswer(std::move(done), [](Found& found) { return std::move(found.plan); });
 }

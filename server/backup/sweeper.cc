@@ -19,11 +19,19 @@ constexpr int64_t kFirstSweepPauseMs = 10 * kMinuteMs;
 
 constexpr int64_t kLongestErasurePauseRounds = 60;
 
+PointQuery MomentOf(const BackupState& backup, int64_t until_ms) {
+  return {.backup = backup.id,
+          .generation = backup.generation,
+          .until_ms = until_ms,
+          .takes_earliest_positions = true};
+}
+
 }  // namespace
 
-Sweeper::Sweeper(const Context& context, ImageWriter& images)
+Sweeper::Sweeper(const Context& context, ImageWriter& images, ObjectRepair& repair)
     : context_(context),
       images_(images),
+      repair_(repair),
       erasure_backoff_(context.bucket.config().interval_ms * 1000 / 2,
                        kLongestErasurePauseRounds * context.bucket.config().interval_ms * 1000) {}
 
@@ -47,6 +55,10 @@ bool Sweeper::IsErasurePending(const BackupState& backup) const {
   return backup.erase_ms > backup.erased_ms && images_.imaged_ms() >= backup.erase_ms;
 }
 
+bool Sweeper::MustMakeRoom(const BackupState& backup) const {
+  return backup.erase_ms > backup.erased_ms && context_.bucket.is_full();
+}
+
 void Sweeper::Poll(const BackupState& backup) {
   if (std::exchange(erase_ms_, backup.erase_ms) != backup.erase_ms) {
     erasure_backoff_.Reset();
@@ -54,7 +66,8 @@ void Sweeper::Poll(const BackupState& backup) {
   }
   const int64_t now_us = context_.executor.NowUs();
   const bool is_due = now_us >= sweep_at_us_;
-  const bool tries_erasure = IsErasurePending(backup) && now_us >= erase_at_us_;
+  const bool tries_erasure =
+      (IsErasurePending(backup) || MustMakeRoom(backup)) && now_us >= erase_at_us_;
   if (sweeping_.is_set() || !(is_due || tries_erasure)) return;
   if (!context_.date.IsAgreed(context_.executor)) return;
   if (tries_erasure) erase_at_us_ = now_us + erasure_backoff_.NextUs();
@@ -65,6 +78,9 @@ void Sweeper::Poll(const BackupState& backup) {
         FindLastGeneration(context_, sweep.backup.id, next.Into(sweep.last_generation));
       })
       .Then(std::bind_front(&Sweeper::ConfirmGeneration, this))
+      .Then([this](const Sweep& sweep, const Next& next) {
+        RepairOwnerObject(context_, sweep.backup.id, sweep.backup.generation, next);
+      })
       .Then(std::bind_front(&Sweeper::Walk, this))
       .Then(std::bind_front(&Sweeper::RecordErasure, this))
       .RunAndAnswer([this, hold = sweeping_.Set()](const Result<Sweep>& sweep) {
@@ -73,7 +89,7 @@ void Sweeper::Poll(const BackupState& backup) {
 }
 
 void Sweeper::FindNewest(Sweep& sweep, const Next& next) {
-  const PointQuery query{sweep.backup.id, sweep.backup.generation, context_.NowMs()};
+  const PointQuery query = MomentOf(sweep.backup, context_.NowMs());
   LoadPoint(context_, query,
             [this, &sweep, next, query,
              written_ms = images_.written_date_ms()](const Result<PointPtr>& newest) {
@@ -84,17 +100,16 @@ void Sweeper::FindNewest(Sweep& sweep, const Next& next) {
 
 void Sweeper::FindOldestKept(Sweep& sweep, const Next& next) {
   const RestorePoint& newest = *sweep.newest;
-
   sweep.erases = IsErasurePending(sweep.backup) && newest.reaches_floor &&
                  std::min(newest.floor_ms, newest.erased_ms) >= sweep.backup.erase_ms;
-  if (sweep.erases) {
+  sweep.makes_room = !sweep.erases && MustMakeRoom(sweep.backup);
+  if (sweep.erases || sweep.makes_room) {
     sweep.oldest_kept = sweep.newest;
     return next();
   }
   if (!sweep.is_due) return next.SkipRest();
   const int64_t kept_from_ms = newest.query.until_ms - context_.bucket.config().delete_delay_ms;
-  LoadPoint(context_, {sweep.backup.id, sweep.backup.generation, kept_from_ms},
-            next.IntoIfFound(sweep.oldest_kept));
+  LoadPoint(context_, MomentOf(sweep.backup, kept_from_ms), next.IntoIfFound(sweep.oldest_kept));
 }
 
 void Sweeper::ConfirmGeneration(const Sweep& sweep, const Next& next) {
@@ -116,14 +131,19 @@ void Sweeper::Walk(Sweep& sweep, const Next& next) {
   sweep.has_walked = true;
   const auto progress = std::make_shared<v1::Verification>();
   progress->set_began_ms(context_.NowMs());
-  BucketWalk::Run(
-      context_, {.newest = sweep.newest, .oldest_kept = sweep.oldest_kept, .deletes_future = true},
-      progress, [this, progress, next](const Status& walked) {
-        progress->set_ended_ms(context_.NowMs());
-        if (!walked.ok()) progress->set_error(walked.error().message);
-        last_sweep_ = *progress;
-        next(walked);
-      });
+  BucketWalk::Run(context_,
+                  {.newest = sweep.newest,
+                   .oldest_kept = sweep.oldest_kept,
+                   .suspects = repair_.suspects(),
+                   .deletes_purged = sweep.makes_room && sweep.oldest_kept != nullptr,
+                   .deletes_future = true},
+                  progress, [this, progress, next](const Status& walked) {
+                    progress->set_ended_ms(context_.NowMs());
+                    if (!walked.ok()) progress->set_error(walked.error().message);
+                    last_sweep_ = *progress;
+                    if (walked.ok()) repair_.OnChecked(*progress);
+                    next(walked);
+                  });
 }
 
 void Sweeper::RecordErasure(const Sweep& sweep, const Next& next) {

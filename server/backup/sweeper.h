@@ -11,19 +11,20 @@
 #include "base/steps.h"
 #include "jangada/v1/backup.pb.h"
 #include "server/backup/image_writer.h"
+#include "server/backup/object_repair.h"
 #include "server/backup/point_loader.h"
 
 namespace jangada::server::backup {
 
 class Sweeper {
  public:
-  Sweeper(const Context& context, ImageWriter& images);
+  Sweeper(const Context& context, ImageWriter& images, ObjectRepair& repair);
 
   void OnLeaderChanged();
   /// The clocks were corrected. The next sweep waits until every node has written a tail since.
   void AwaitNewTails();
   void ForgetLastSweep() { last_sweep_.Clear(); }
-  /// Begins a sweep if one is due. REQUIRES: the cluster owns the backup, which has an image.
+  /// Begins a sweep if one is due. REQUIRES: the cluster owns the backup.
   void Poll(const BackupState& backup);
 
   /// Why the last sweep failed; empty: it did not.
@@ -38,10 +39,12 @@ class Sweeper {
     PointPtr oldest_kept = {};
     uint32_t last_generation = 0;  // in the bucket
     bool erases = false;
+    bool makes_room = false;  // for the uploads that an erasure waits for
     bool has_walked = false;
   };
 
   bool IsErasurePending(const BackupState& backup) const;
+  bool MustMakeRoom(const BackupState& backup) const;
   void FindNewest(Sweep& sweep, const Next& next);
   void FindOldestKept(Sweep& sweep, const Next& next);
   void ConfirmGeneration(const Sweep& sweep, const Next& next);
@@ -52,6 +55,7 @@ class Sweeper {
 
   const Context& context_;
   ImageWriter& images_;
+  ObjectRepair& repair_;
 
   BusyMark sweeping_;
   int64_t sweep_at_us_ = 0;

@@ -1,10 +1,20 @@
 #include "server/backup/tail.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "base/crc32c.h"
 #include "server/bucket/envelope.h"
 
 namespace jangada::server::backup {
+namespace {
+
+/// So that sums of sizes do not overflow.
+bool HasPlausibleSize(const TailDirectory::Piece& piece) {
+  return piece.bytes() >= 0 && piece.bytes() <= INT32_MAX;
+}
+
+}  // namespace
 
 void WriteClaims(const std::vector<Claim>& claims, int64_t date_ms, TailDirectory* directory) {
   uint64_t last = 0;
@@ -33,10 +43,33 @@ Result<TailDirectory> DecodeDirectory(std::string_view head, const std::string& 
   TailDirectory directory;
   if (!directory.ParseFromArray(contents.data(), static_cast<int>(contents.size())) ||
       directory.terms_size() != directory.group_steps_size() ||
-      directory.behind_ms_size() != directory.group_steps_size()) {
+      directory.behind_ms_size() != directory.group_steps_size() ||
+      !HasPlausibleSize(directory.commits()) ||
+      !std::ranges::all_of(directory.partitions(), HasPlausibleSize,
+                           &TailDirectory::PartitionNote::piece)) {
     return bucket::DamagedObject(key);
   }
   return directory;
+}
+
+BlockPlace PlaceOf(const TailDirectory& directory, const TailDirectory::PartitionNote* note,
+                   const bucket::DatedKey& name, std::string key) {
+  int64_t position = name.head_bytes;
+  for (const TailDirectory::PartitionNote& before : directory.partitions()) {
+    if (&before == note) break;
+    position += before.piece().bytes();
+  }
+  const TailDirectory::Piece& piece = note != nullptr ? note->piece() : directory.commits();
+  return {std::move(key), {position, piece.bytes()}, piece.crc()};
+}
+
+Result<v1::bucket::PendingCommits> DecodeCommits(std::string_view block, const BlockPlace& place) {
+  v1::bucket::PendingCommits commits;
+  if (Crc32c(block) == place.crc &&
+      commits.ParseFromArray(block.data(), static_cast<int>(block.size()))) {
+    return commits;
+  }
+  return bucket::DamagedObject(place.key);
 }
 
 Status VisitPieces(const Bytes& tail, const bucket::DatedKey& name, const std::string& key,

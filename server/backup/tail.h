@@ -13,6 +13,7 @@
 #include "jangada/v1/bucket_objects.pb.h"
 #include "raft/types.h"
 #include "server/bucket/keys.h"
+#include "storage/objects/object_store.h"
 
 namespace jangada::server::backup {
 
@@ -31,6 +32,18 @@ std::vector<Claim> ReadClaims(const TailDirectory& directory, int64_t date_ms);
 
 /// `head`: the first DatedKey::head_bytes of the tail. kDataCorrupt, kUnsupportedVersion.
 Result<TailDirectory> DecodeDirectory(std::string_view head, const std::string& key);
+
+/// A block of records, or of commits, within a tail.
+struct BlockPlace {
+  std::string key;
+  storage::ByteRange range;
+  uint32_t crc = 0;
+};
+/// Of the note's piece, or without one of the tail's commits.
+BlockPlace PlaceOf(const TailDirectory& directory, const TailDirectory::PartitionNote* note,
+                   const bucket::DatedKey& name, std::string key);
+/// kDataCorrupt.
+Result<v1::bucket::PendingCommits> DecodeCommits(std::string_view block, const BlockPlace& place);
 
 /// Calls `visit` for each note that has records, with their block as it is stored.
 using PieceVisitor = std::function<void(const TailDirectory::PartitionNote&, const Bytes& block)>;

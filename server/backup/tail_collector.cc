@@ -22,7 +22,10 @@ BucketLeader* TailCollector::LeaderOf(const Led& led) const {
 }
 
 void TailCollector::Collect(const TailRequest& request, Callback<ShardTail> done) {
-  if (request.backup.generation != request_.backup.generation) offsets_.clear();
+  if (request.repeats_all) {
+    offsets_.clear();
+    commits_.ForgetTails();
+  }
   request_ = request;
   led_.clear();
   bytes_ = 0;
@@ -33,6 +36,7 @@ void TailCollector::Collect(const TailRequest& request, Callback<ShardTail> done
     BucketLeader* leader = partition == nullptr ? nullptr : partition->bucket_leader();
     if (leader == nullptr) continue;
     led_.push_back({group, leader->term});
+    if (request.repeats_all) leader->tails.ForgetTails();
     leader->tails.BeginTail(request.backup.generation, request.date_ms);
     leader->uploader.OnRound(request.backup);
     leader->trimmer.OnRound();
@@ -49,6 +53,8 @@ void TailCollector::Collect(const TailRequest& request, Callback<ShardTail> done
         ShardTail tail{.has_more = has_more_};
         AddPartitions(&tail);
         AddCoordinators(&tail);
+        const ClusterMetadataPtr metadata = metadata_.Get();
+        commits_.Write(host_, {*metadata, request_.date_ms, request_.report_bytes}, &tail.commits);
         done(std::move(tail));
       });
 }
@@ -78,6 +84,7 @@ void TailCollector::AddPartitions(ShardTail* tail) const {
       to->set_log_start_offset(note->log_start_offset);
       to->set_empty_at(note->empty_at);
       to->set_clean_point(note->clean_point);
+      if (note->stable_offset) to->set_stable_offset(*note->stable_offset);
       to->set_chunks(std::move(note->chunks));
       to->set_queues(std::move(note->queues));
       if (!note->block.empty()) {
@@ -93,6 +100,14 @@ void TailCollector::AddPartitions(ShardTail* tail) const {
     tail->claims.push_back({led.group, led.term, claim.complete_ms});
     tail->needs_from_ms = std::min(tail->needs_from_ms, claim.needs_from_ms);
     tail->has_erased = tail->has_erased && claim.has_erased;
+    if (claim.complete_ms == 0) continue;
+    v1::bucket::CommitReport::Partition* end = tail->commits.report.add_partitions();
+    end->set_group(led.group.value());
+    end->set_end_offset(claim.end_offset);
+    end->set_stable_offset(
+        host_.FindPartition(led.group)->core().state().transactions().StableOffset(
+            claim.end_offset));
+    end->set_complete_ms(claim.complete_ms);
   }
   tail->partition_claims = tail->claims.size();
 }

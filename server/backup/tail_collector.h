@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "server/backup/commit_notes.h"
 #include "server/backup/offset_notes.h"
 #include "server/broker/shard_replicas.h"
 #include "server/bucket/bucket.h"
@@ -18,12 +19,15 @@ namespace jangada::server::backup {
 struct TailRequest {
   BackupState backup;
   int64_t date_ms = 0;
-  size_t max_bytes = 0;  // of records, about
+  size_t max_bytes = 0;      // of records, about
+  size_t report_bytes = 0;   // of the commits in a report, about
+  bool repeats_all = false;  // the tail is to need no earlier one
 };
 
 struct ShardTail {
   TailDirectory notes = {};
   std::vector<Bytes> pieces = {};
+  ShardCommits commits = {};
   std::vector<Claim> claims = {};
   size_t partition_claims = 0;  // the first of them; coordinators follow
   int64_t needs_from_ms = std::numeric_limits<int64_t>::max();
@@ -33,7 +37,8 @@ struct ShardTail {
 
 class TailCollector {
  public:
-  TailCollector(ShardReplicas& host, const bucket::Bucket& bucket) : host_(host), bucket_(bucket) {}
+  TailCollector(ShardReplicas& host, const bucket::Bucket& bucket, const MetadataCache& metadata)
+      : host_(host), bucket_(bucket), metadata_(metadata) {}
 
   /// One at a time.
   void Collect(const TailRequest& request, Callback<ShardTail> done);
@@ -52,7 +57,9 @@ class TailCollector {
 
   ShardReplicas& host_;
   const bucket::Bucket& bucket_;
+  const MetadataCache& metadata_;
   std::map<GroupId, OffsetNotes> offsets_;
+  CommitNotes commits_;
   GroupId first_reader_;  // the first that a full tail left out
 
   // Of the tail under way.

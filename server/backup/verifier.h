@@ -3,26 +3,30 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 
 #include "jangada/v1/backup.pb.h"
+#include "server/backup/bucket_walk.h"
 #include "server/backup/context.h"
-#include "server/backup/restore_point.h"
+#include "server/backup/object_repair.h"
 
 namespace jangada::server::backup {
 
+/// Of the cluster's backup, or else of the only one in the bucket. `options` lack their point.
+void CheckNewestMoment(const Context& context, BucketWalk::Options options,
+                       const std::shared_ptr<v1::Verification>& progress, Callback<Status> done);
+
 class Verifier {
  public:
-  explicit Verifier(const Context& context) : context_(context) {}
+  Verifier(const Context& context, ObjectRepair& repair) : context_(context), repair_(repair) {}
 
   /// Starts one if the request says so and none runs. Returns the progress of the last one.
   const v1::Verification& Verify(const v1::VerifyBackupRequest& request);
 
  private:
   void Start(bool reads_records);
-  std::optional<RestorePoint::Fault> FindLostImage(const RestorePoint& point) const;
 
   const Context& context_;
+  ObjectRepair& repair_;
   const std::shared_ptr<v1::Verification> progress_ = std::make_shared<v1::Verification>();
 };
 

@@ -76,6 +76,13 @@ class Broker {
   /// Records below `offset` go (Kafka's DeleteRecords); answers the new log start offset.
   virtual void DeleteRecords(TopicPartition where, int64_t offset,
                              Callback<Result<int64_t>> done) = 0;
+  /// The same for a program that deletes what its transactions have read, as Kafka Streams does.
+  /// Where transactions have written, it first waits up to `wait_us` until the backup holds all
+  /// earlier commits whole. A restore could else abort one whose input is gone.
+  virtual void DeleteConsumedRecords(TopicPartition where, int64_t offset, int64_t wait_us,
+                                     Callback<Result<int64_t>> done) {
+    DeleteRecords(std::move(where), offset, std::move(done));
+  }
   /// Has all replicas clean what may be cleaned now; answers the clean point. kFailedPrecondition:
   /// the topic is not compacted.
   virtual void Compact(TopicPartition where, Callback<Result<int64_t>> done) = 0;

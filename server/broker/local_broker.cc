@@ -180,9 +180,14 @@ void LocalBroker::ListOffset(TopicPartition where, int64_t timestamp_ms,
 
 void LocalBroker::DeleteRecords(TopicPartition where, int64_t offset,
                                 Callback<Result<int64_t>> done) {
+  DeleteConsumedRecords(std::move(where), offset, /*wait_us=*/0, std::move(done));
+}
+
+void LocalBroker::DeleteConsumedRecords(TopicPartition where, int64_t offset, int64_t wait_us,
+                                        Callback<Result<int64_t>> done) {
   OnPartition(where, std::move(done),
-              [offset](Partition& partition, Callback<Result<int64_t>> reply) {
-                partition.DeleteRecords(offset, std::move(reply));
+              [offset, wait_us](Partition& partition, Callback<Result<int64_t>> reply) {
+                partition.DeleteRecords(offset, std::move(reply), wait_us);
               });
 }
 

@@ -52,6 +52,8 @@ class LocalBroker final : public Broker {
                   Callback<Result<ListedOffset>> done) override;
   void DescribePartition(TopicPartition where, Callback<Result<PartitionView>> done) override;
   void DeleteRecords(TopicPartition where, int64_t offset, Callback<Result<int64_t>> done) override;
+  void DeleteConsumedRecords(TopicPartition where, int64_t offset, int64_t wait_us,
+                             Callback<Result<int64_t>> done) override;
   void Compact(TopicPartition where, Callback<Result<int64_t>> done) override;
   void TransferLeadership(TopicPartition where, NodeId to, Callback<Status> done) override;
 

@@ -335,7 +335,8 @@ transactions::CoordinatorOptions ReplicaManager::TransactionOptionsOf(
           .host = transaction_host_,
           .max_timeout_ms = config.max_timeout_ms,
           .id_retention_ms = config.id_retention_minutes * 60'000,
-          .max_bytes = context_.coordinator_bytes.value_or(groups::kMaxShardBytes)};
+          .max_bytes = context_.coordinator_bytes.value_or(groups::kMaxShardBytes),
+          .has_bucket = has_bucket()};
 }
 
 void ReplicaManager::ErasePartition(GroupId group) {

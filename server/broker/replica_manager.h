@@ -60,6 +60,8 @@ class ReplicaManager final : public LocalReplicas {
   /// controller's executor; `done` on an unspecified thread.
   void Survey(Callback<ReplicaSurvey> done);
 
+  bool has_bucket() const { return context_.base.bucket != nullptr; }
+
   /// Runs a copy of `ask(ShardReplicas&)` on every shard. `done` gets the answers in the order of
   /// the shards, on the shard that answers last.
   template <class Answer, class Ask>

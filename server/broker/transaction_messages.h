@@ -1,5 +1,5 @@
-// The positional messages (server/cluster/fields.h) of the calls "transaction.ask" and
-// "transaction.end", which TransactionRouter exchanges with other nodes. Plain values.
+// The positional messages (server/cluster/fields.h) of the calls "transaction.*", which
+// TransactionRouter exchanges with other nodes. Plain values.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +23,11 @@ struct EndCall {
   TransactionEnd end;
   std::vector<GroupId> participants;
   static void Fields(auto& m, auto& v) { v(m.end), v(m.participants); }
+};
+
+/// Of "transaction.end_stamped", from kStampsFeatureLevel on.
+struct StampedEndCall : EndCall {
+  static void Fields(auto& m, auto& v) { EndCall::Fields(m, v), v(m.end.stamp); }
 };
 
 /// An Error of a PeerCall may be the transport's own, so the coordinator's travels in the answer.

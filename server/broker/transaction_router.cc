@@ -14,6 +14,7 @@ namespace {
 
 constexpr const char* kAskMethod = "transaction.ask";
 constexpr const char* kEndMethod = "transaction.end";
+constexpr const char* kStampedEndMethod = "transaction.end_stamped";
 
 /// The coordinator may hold a question until earlier markers are committed.
 constexpr int64_t kAskUs = transactions::MarkerSender::kHoldUs + 1'000'000;
@@ -29,6 +30,17 @@ Result<Admission> AdmissionOf(const Result<Bytes>& bytes) {
   if (!answer.ok()) return Error{ErrorCode::kTimeout, answer.error().message};
   if (const std::optional<ErrorCode> code = answer->error) return Error{*code, answer->message};
   return answer->admission;
+}
+
+PeerCall EncodeEnd(const EndCall& call) {
+  if (!call.end.stamp.is_set()) return {kEndMethod, fields::Encode(call)};
+  return {kStampedEndMethod, fields::Encode(StampedEndCall{call})};
+}
+
+Result<EndCall> DecodeEnd(const PeerCall& call) {
+  if (call.method == kEndMethod) return fields::Decode<EndCall>(call.payload.view());
+  TRY_ASSIGN(StampedEndCall stamped, fields::Decode<StampedEndCall>(call.payload.view()));
+  return EndCall{stamped.end, std::move(stamped.participants)};
 }
 
 /// `done`, run on `shard` in a later turn.
@@ -127,13 +139,13 @@ void TransactionRouter::End(GroupId from, GroupId participant, const Transaction
 void TransactionRouter::SendEnd(NodeId node, const TransactionEnd& end,
                                 std::vector<GroupId> participants, Callback<Ended> done) {
   if (node == context_.broker.self()) return EndHere(end, participants, std::move(done));
-  context_.transport.Call(
-      node, {kEndMethod, fields::Encode(EndCall{end, std::move(participants)})}, kForwardTryUs,
-      [done = std::move(done)](const Result<Bytes>& bytes) mutable {
-        Result<EndAnswer> answer =
-            bytes.ok() ? fields::Decode<EndAnswer>(bytes->view()) : bytes.error();
-        done(answer.ok() ? std::move(answer->ended) : Ended());
-      });
+  context_.transport.Call(node, EncodeEnd({end, std::move(participants)}), kForwardTryUs,
+                          [done = std::move(done)](const Result<Bytes>& bytes) mutable {
+                            Result<EndAnswer> answer =
+                                bytes.ok() ? fields::Decode<EndAnswer>(bytes->view())
+                                           : bytes.error();
+                            done(answer.ok() ? std::move(answer->ended) : Ended());
+                          });
 }
 
 void TransactionRouter::AllotProducerId(GroupId from, Callback<Result<int64_t>> done) {
@@ -147,7 +159,7 @@ void TransactionRouter::AllotProducerId(GroupId from, Callback<Result<int64_t>> 
 // ---- in ----
 
 bool TransactionRouter::IsCall(const PeerCall& call) {
-  return call.method == kAskMethod || call.method == kEndMethod;
+  return call.method == kAskMethod || call.method == kEndMethod || call.method == kStampedEndMethod;
 }
 
 void TransactionRouter::AnswerPeer(const PeerCall& call, Callback<Result<Bytes>> reply) {
@@ -159,7 +171,7 @@ void TransactionRouter::AnswerPeer(const PeerCall& call, Callback<Result<Bytes>>
                      reply(EncodeAnswer(answer));
                    });
   }
-  const Result<EndCall> told = fields::Decode<EndCall>(call.payload.view());
+  const Result<EndCall> told = DecodeEnd(call);
   if (!told.ok()) return reply(told.error());
   EndHere(told->end, told->participants, [reply = std::move(reply)](Ended ended) mutable {
     reply(fields::Encode(EndAnswer{std::move(ended)}));

@@ -2,20 +2,23 @@
 find_package(Protobuf REQUIRED)
 set(objects_folder ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${objects_folder})
-set(objects_sources ${objects_folder}/jangada/v1/bucket_objects.pb.h ${objects_folder}/jangada/v1/bucket_objects.pb.cc)
-add_custom_command(
-  OUTPUT ${objects_sources}
-  COMMAND ${Protobuf_PROTOC_EXECUTABLE} --proto_path=${CMAKE_SOURCE_DIR}/proto --cpp_out=${objects_folder}
-    jangada/v1/bucket_objects.proto
-  DEPENDS ${CMAKE_SOURCE_DIR}/proto/jangada/v1/bucket_objects.proto
-  COMMENT "Generating code for jangada/v1/bucket_objects.proto")
+foreach(name bucket_objects backup_calls)
+  set(generated ${objects_folder}/jangada/v1/${name}.pb.h ${objects_folder}/jangada/v1/${name}.pb.cc)
+  add_custom_command(
+    OUTPUT ${generated}
+    COMMAND ${Protobuf_PROTOC_EXECUTABLE} --proto_path=${CMAKE_SOURCE_DIR}/proto --cpp_out=${objects_folder}
+      jangada/v1/${name}.proto
+    DEPENDS ${CMAKE_SOURCE_DIR}/proto/jangada/v1/${name}.proto
+    COMMENT "Generating code for jangada/v1/${name}.proto")
+  list(APPEND objects_sources ${generated})
+endforeach()
 add_library(jangada_bucket_objects STATIC ${objects_sources})
 target_compile_options(jangada_bucket_objects PRIVATE -w -g0)
 target_include_directories(jangada_bucket_objects SYSTEM PUBLIC ${objects_folder})
 target_link_libraries(jangada_bucket_objects PUBLIC ${Protobuf_LIBRARIES})
 
 jangada_library(jangada_bucket
-  SOURCES block.cc bucket.cc bucket_state.cc chunk.cc chunk_index.cc chunk_reader.cc envelope.cc keys.cc range_cache.cc
-    upload_limiter.cc
+  SOURCES block.cc bucket.cc bucket_state.cc chunk.cc chunk_index.cc chunk_reader.cc commit_watermark.cc envelope.cc keys.cc
+    range_cache.cc upload_limiter.cc
   PUBLIC jangada_cluster jangada_storage jangada_workers
   PRIVATE jangada_bucket_objects)

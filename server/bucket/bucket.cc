@@ -31,4 +31,6 @@ void NoteTrouble(const Error& error) {
   troubles::Note(error.code == ErrorCode::kDataCorrupt ? kDamaged : kFailing, error.message);
 }
 
+void EndDamageTrouble() { troubles::End(kDamaged); }
+
 }  // namespace jangada::server::bucket

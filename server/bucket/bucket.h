@@ -25,6 +25,10 @@ struct Tuning {
   /// Nodes' clocks differ, and a leader learns late that it was replaced. So positions are taken
   /// this long before the date up to which all partitions are complete.
   int64_t positions_margin_ms = 2'000;
+  /// A partition that is further behind the others does not take groups and queues back with it.
+  int64_t lagging_ms = 60'000;
+  /// A commit that is pending for so long is passed by force.
+  int64_t longest_pending_ms = 3'600'000;
   /// An owner that has written within this time is taken over only by force.
   int64_t owner_silence_ms = 60'000;
 };
@@ -63,16 +67,28 @@ class Bucket {
   std::shared_ptr<const BackupState> backup() const { return context_.metadata.Get()->backup; }
   Ownership ownership() const { return ownership_; }
   void SetOwnership(Ownership ownership) { ownership_ = ownership; }
+  /// Whether it has refused this node's last tail or image for want of space.
+  bool is_full() const { return is_full_; }
+  void NoteUpload(const Status& put) {
+    is_full_ = !put.ok() && put.error().code == ErrorCode::kDiskFull;
+  }
+  /// The watermark has passed every commit that was decided before this date; 0: not known.
+  int64_t commits_whole_before_ms() const { return commits_whole_before_ms_; }
+  void SetCommitsWholeBefore(int64_t date_ms) { commits_whole_before_ms_ = date_ms; }
 
  private:
   const Context context_;
   ChunkReader reader_;
   UploadLimiter uploads_;
   std::atomic<Ownership> ownership_ = Ownership::kUnknown;
+  std::atomic<bool> is_full_ = false;
+  std::atomic<int64_t> commits_whole_before_ms_ = 0;
 };
 
 /// Reports an error that the bucket has caused to the operator.
 void NoteTrouble(const Error& error);
+/// The objects that were missing or damaged are no longer.
+void EndDamageTrouble();
 
 /// `done`, after a failure was reported.
 template <class T>

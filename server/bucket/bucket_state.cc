@@ -67,6 +67,7 @@ void BucketState::Apply(const BucketCommand& command, const LogPoints& log) {
       return;
     case Kind::kEndRestore: return EndRestore(command, log);
     case Kind::kRepeat: return Repeat(command, log);
+    case Kind::kRewriteFrom: return RewriteFrom(command, log);
   }
 }
 
@@ -118,6 +119,23 @@ void BucketState::Repeat(const BucketCommand& command, const LogPoints& log) {
   if (log.delete_horizon > command.delete_horizon) {
     OnDeleteHorizon(log.delete_horizon, log.log_start_offset);
   }
+}
+
+/// The present index serves until the new one has caught up, so the backup loses nothing meanwhile.
+void BucketState::RewriteFrom(const BucketCommand& command, const LogPoints& log) {
+  const std::optional<BucketState> leaders = Decode(command.chunks);
+  if (!leaders || leaders->serial_ != serial_ || rewrite_) return;
+  ChunkIndex kept = leaders->index_;
+  kept.Trim(log.log_start_offset);
+  if (kept.end_offset < local_start_ || kept.end_offset >= index_.end_offset) return;
+  ++serial_;
+  rewrite_ = std::move(kept);
+}
+
+void BucketState::Truncate(std::vector<Extent> kept, const Extent& cut, int64_t log_start_offset) {
+  index_.Truncate(std::move(kept), cut, log_start_offset);
+  rewrite_.reset();
+  local_start_ = std::min(local_start_, index_.end_offset);
 }
 
 void BucketState::Forget(int64_t log_start_offset) {

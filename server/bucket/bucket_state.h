@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/bucket/chunk_index.h"
 
@@ -23,6 +24,9 @@ struct BucketCommand {
     kForget = 4,        // none: no chunk is needed any more
     kEndRestore = 5,    // offset, chunks, queues, is_local
     kRepeat = 6,        // chunks, delete_horizon: the leader's state, after commands were lost
+    /// chunks: the leader's state with a truncated index, which grows as after kBeginRewrite. From
+    /// kBucketRepairFeatureLevel on.
+    kRewriteFrom = 7,
   };
   Kind kind = Kind::kAddChunk;
   std::optional<Extent> chunk = {};
@@ -54,13 +58,15 @@ class BucketState {
  public:
   void Apply(const BucketCommand& command, const LogPoints& log);
   void Trim(int64_t log_start_offset, int64_t high_watermark);
+  /// See ChunkIndex::Truncate.
+  void Truncate(std::vector<Extent> kept, const Extent& cut, int64_t log_start_offset);
   /// Tombstones below it may go. An index that ends below it could then hold a value and never get
   /// its tombstone, so it is dropped. Leaders avoid that; but one of them may have no bucket.
   void OnDeleteHorizon(int64_t delete_horizon, int64_t log_start_offset);
 
   /// The index that readers and restores use.
   const ChunkIndex& index() const { return index_; }
-  /// The index of a compacted log that is being uploaded again.
+  /// The index of a log that is being uploaded again, since it was compacted or a chunk is lost.
   const std::optional<ChunkIndex>& rewrite() const { return rewrite_; }
   /// The index that the next chunk joins.
   const ChunkIndex& growing() const { return rewrite_ ? *rewrite_ : index_; }
@@ -91,6 +97,7 @@ class BucketState {
   void AddChunk(const BucketCommand& command, const Extent& chunk, const LogPoints& log);
   void EndRestore(const BucketCommand& command, const LogPoints& log);
   void Repeat(const BucketCommand& command, const LogPoints& log);
+  void RewriteFrom(const BucketCommand& command, const LogPoints& log);
   void Forget(int64_t log_start_offset);
 
   // 1. local_start_ is at most index_.end_offset, and that at most the high watermark.

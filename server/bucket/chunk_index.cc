@@ -55,6 +55,13 @@ void ChunkIndex::Trim(int64_t log_start_offset) {
       extents.empty() ? log_start_offset : std::max(first_held, extents.front().base_offset);
 }
 
+void ChunkIndex::Truncate(std::vector<Extent> kept, const Extent& cut, int64_t log_start_offset) {
+  extents = std::move(kept);
+  end_offset = extents.empty() ? log_start_offset : extents.back().end_offset;
+  bytes_to_end = extents.empty() ? cut.bytes_to_end - cut.bytes : extents.back().bytes_to_end;
+  Trim(log_start_offset);
+}
+
 int64_t ChunkIndex::Bytes(int64_t log_start_offset) const {
   if (extents.empty()) return 0;
   const Extent& first = extents.front();

@@ -81,6 +81,8 @@ struct ChunkIndex {
   /// does.
   void ReplaceFront(Extent chunk);
   void Trim(int64_t log_start_offset);
+  /// Ends the index before `cut`. `kept`: the extents before that one (ChunkReader::FindCut).
+  void Truncate(std::vector<Extent> kept, const Extent& cut, int64_t log_start_offset);
 
   /// About: of the first extent only a part may be left.
   int64_t Bytes(int64_t log_start_offset) const;

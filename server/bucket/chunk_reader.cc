@@ -34,6 +34,11 @@ RemoteRecords RecordsFrom(const std::vector<raft::Entry>& block, const Footer& f
   return records;
 }
 
+/// A page that named itself would be searched for ever.
+bool HasOnlyLowerChildren(const Footer& footer, int32_t level) {
+  return std::ranges::all_of(footer.page, [level](const Extent& one) { return one.level < level; });
+}
+
 }  // namespace
 
 struct ChunkReader::Search {
@@ -67,16 +72,48 @@ void ChunkReader::Descend(std::unique_ptr<Search> search, const std::vector<Exte
     auto on_page = [this, key, level = extent.level,
                     search = std::move(search)](const Result<RangeCache::RangePtr>& page) mutable {
       if (!page.ok()) return search->done(page.error());
-      // A page that named itself would be searched for ever.
-      const auto is_lower = [level](const Extent& child) { return child.level < level; };
-      if (!std::ranges::all_of((*page)->footer.page, is_lower))
-        return search->done(DamagedObject(key));
+      if (!HasOnlyLowerChildren((*page)->footer, level)) return search->done(DamagedObject(key));
       Descend(std::move(search), (*page)->footer.page);
     };
     return cache_.ReadFooter(key, extent, std::move(on_page));
   }
   if (&extents == &log->extents) return search->done(std::optional<Extent>());
   Descend(std::move(search), log->extents);
+}
+
+void ChunkReader::FindCut(RemoteLogPtr log, int64_t offset, Executor& reply_to,
+                          Callback<Result<IndexCut>> done) {
+  executor_.Post(
+      [this, log = std::move(log), offset, done = PostedTo(reply_to, std::move(done))]() mutable {
+        DescendToCut(log, log->extents, offset, {}, std::move(done));
+      });
+}
+
+void ChunkReader::DescendToCut(const RemoteLogPtr& log, const std::vector<Extent>& extents,
+                               int64_t offset, IndexCut cut, Callback<Result<IndexCut>> done) {
+  const auto removed = std::ranges::find_if(
+      extents, [offset](const Extent& one) { return one.end_offset > offset; });
+  if (removed == extents.end()) {
+    return done(DamagedObject(ChunkKey(log->folder, cut.first_removed.id)));
+  }
+  for (auto kept = extents.begin(); kept != removed; ++kept) {
+    // A page still names the chunks that another one has replaced.
+    if (cut.kept.empty() || kept->end_offset > cut.kept.back().end_offset)
+      cut.kept.push_back(*kept);
+  }
+  cut.first_removed = *removed;
+  if (!removed->is_page()) return done(std::move(cut));
+  const std::string key = ChunkKey(log->folder, removed->id);
+  auto on_page = [this, log, offset, key, cut = std::move(cut),
+                  done = std::move(done)](const Result<RangeCache::RangePtr>& page) mutable {
+    if (!page.ok() && page.error().code != ErrorCode::kDataCorrupt) return done(page.error());
+    if (page.ok() && HasOnlyLowerChildren((*page)->footer, cut.first_removed.level)) {
+      return DescendToCut(log, (*page)->footer.page, offset, std::move(cut), std::move(done));
+    }
+    cut.damage = page.ok() ? DamagedObject(key) : page.error();
+    done(std::move(cut));
+  };
+  cache_.ReadFooter(key, *removed, std::move(on_page));
 }
 
 void ChunkReader::FindBlock(const RemoteLogPtr& log, int64_t offset, int64_t timestamp_ms,

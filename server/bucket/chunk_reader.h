@@ -30,6 +30,14 @@ struct RemoteRecords {
   bool is_pending = false;  // the time was up first; the download goes on
 };
 
+/// The place at which an index ends once it is truncated.
+struct IndexCut {
+  std::vector<Extent> kept =
+      {};                     // pages that reach beyond the place are replaced by their children
+  Extent first_removed = {};  // a chunk; a page only if that cannot be read
+  Status damage = {};         // of that page
+};
+
 class ChunkReader {
  public:
   /// It must hold for a page if it holds for one of its chunks.
@@ -42,6 +50,9 @@ class ChunkReader {
   /// The first chunk that ends after `offset` and satisfies `wanted`; an empty one takes any.
   void FindChunk(RemoteLogPtr log, int64_t offset, Predicate wanted, Executor& reply_to,
                  Callback<Result<std::optional<Extent>>> done);
+  /// The place before the chunk that holds `offset`. REQUIRES: an extent ends after it.
+  void FindCut(RemoteLogPtr log, int64_t offset, Executor& reply_to,
+               Callback<Result<IndexCut>> done);
   /// An offset from `offset` on, before which no record is so late. The block that holds it has, or
   /// had, one that is. nullopt: no block has.
   void SeekTime(RemoteLogPtr log, int64_t offset, int64_t timestamp_ms, Executor& reply_to,
@@ -65,6 +76,8 @@ class ChunkReader {
   using Placed = Callback<Result<std::optional<Place>>>;
 
   void Descend(std::unique_ptr<Search> search, const std::vector<Extent>& extents);
+  void DescendToCut(const RemoteLogPtr& log, const std::vector<Extent>& extents, int64_t offset,
+                    IndexCut cut, Callback<Result<IndexCut>> done);
   void FindBlock(const RemoteLogPtr& log, int64_t offset, int64_t timestamp_ms, Placed done);
   void ReadAt(const RemoteLogPtr& log, int64_t offset, size_t max_bytes,
               Callback<Result<RemoteRecords>> done);

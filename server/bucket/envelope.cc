@@ -7,14 +7,9 @@
 #include "base/crc32c.h"
 
 namespace jangada::server::bucket {
-namespace {
 
-constexpr char kVersion = 1;
-
-}  // namespace
-
-Bytes Seal(std::string_view contents) {
-  std::string sealed(1, kVersion);
+Bytes Seal(std::string_view contents, Format format) {
+  std::string sealed(1, static_cast<char>(format));
   sealed += contents;
   AppendBig<uint32_t>(&sealed, Crc32c(sealed));
   return Bytes(std::move(sealed));
@@ -24,7 +19,8 @@ Result<std::string_view> Unseal(std::string_view sealed, const std::string& key)
   if (sealed.size() <= sizeof(uint32_t)) return DamagedObject(key);
   const std::string_view covered = sealed.substr(0, sealed.size() - sizeof(uint32_t));
   if (Crc32c(covered) != LoadBig<uint32_t>(&sealed[covered.size()])) return DamagedObject(key);
-  if (covered.front() == kVersion) return covered.substr(1);
+  const auto format = static_cast<Format>(covered.front());
+  if (format == Format::kFirst || format == Format::kWithCommits) return covered.substr(1);
   return Error{ErrorCode::kUnsupportedVersion,
                "the object " + key + " in the bucket is of a newer format; run the version of " +
                    "jangada-server that wrote it"};

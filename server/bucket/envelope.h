@@ -2,6 +2,7 @@
 // of both behind them. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -10,7 +11,13 @@
 
 namespace jangada::server::bucket {
 
-Bytes Seal(std::string_view contents);
+enum class Format : uint8_t {
+  kFirst = 1,
+  /// Of a tail from a cluster that stamps its commits. An older program would abort them.
+  kWithCommits = 2,
+};
+
+Bytes Seal(std::string_view contents, Format format = Format::kFirst);
 /// kDataCorrupt or kUnsupportedVersion, which name `key`.
 Result<std::string_view> Unseal(std::string_view sealed, const std::string& key);
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -26,6 +27,9 @@ struct RestoreState {
   bool skips_damaged = false;
   bool has_offsets = false;  // all consumer groups have theirs
   bool is_done = false;
+  /// The date of each former node's last tail that counts. A tail may reach the bucket late, and
+  /// all nodes must keep the same transactions. Empty: all up to `until_ms` count.
+  std::map<NodeId, int64_t> last_tails = {};
 
   bool Covers(GroupId group) const {
     return group.value() > group_shift && group.value() < end_group;

@@ -37,6 +37,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 11: restores and recoveries fence producers
     {.peer_protocol = 1, .store_format = 5},  // 12: queues; identity providers
     {.peer_protocol = 1, .store_format = 5},  // 13: backup and tiering in a bucket
+    {.peer_protocol = 1, .store_format = 5},  // 14: a restore keeps transactions whole
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -93,6 +94,13 @@ inline constexpr uint32_t kProvidersFeatureLevel = 12;
 /// The bucket: the controller's records of the backup, the commands and checkpoints of partitions
 /// that name chunks, the topic settings of tiering, and the call "backup.report".
 inline constexpr uint32_t kBucketFeatureLevel = 13;
+/// Commits have stamps: their commands, markers and checkpoints, tails of format 2, and the calls
+/// "transaction.end_stamped", "backup.commits" and "backup.watermark".
+inline constexpr uint32_t kStampsFeatureLevel = 14;
+/// A partition may upload a part of its chunks again, and nodes answer "backup.repair".
+inline constexpr uint32_t kBucketRepairFeatureLevel = 14;
+/// A node's status says whether it has a bucket. Nothing is stored for it.
+inline constexpr uint32_t kBucketStatusFeatureLevel = 14;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -140,6 +148,7 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Image.queues", .level = 12},
     {.field = "jangada.v1.controller.Command.change_backup", .level = 13},
     {.field = "jangada.v1.controller.Image.backup", .level = 13},
+    {.field = "jangada.v1.controller.Backup.Restore.last_tails", .level = 14},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

@@ -28,6 +28,7 @@ struct NodeCondition {
   /// else 0.
   int64_t disk_stalled_ms = 0;
   std::string commit = {};  // of its program; empty: an older program does not say
+  bool has_bucket = false;  // programs below kBucketStatusFeatureLevel do not say
   friend bool operator==(const NodeCondition&, const NodeCondition&) = default;
 };
 

@@ -31,6 +31,9 @@ void WriteBackup(const BackupState& state, v1::controller::Backup* out) {
   to->set_skips_damaged(state.restore->skips_damaged);
   to->set_has_offsets(state.restore->has_offsets);
   to->set_done(state.restore->is_done);
+  for (const auto& [node, date_ms] : state.restore->last_tails) {
+    (*to->mutable_last_tails())[node.value()] = date_ms;
+  }
 }
 
 ChangeBackup ReadChangeBackup(const v1::controller::ChangeBackup& in, bool* good) {
@@ -62,6 +65,9 @@ BackupState ReadBackup(const v1::controller::Backup& in, bool* good) {
                    .skips_damaged = from.skips_damaged(),
                    .has_offsets = from.has_offsets(),
                    .is_done = from.done()};
+  for (const auto& [node, date_ms] : from.last_tails()) {
+    state.restore->last_tails[NodeId(node)] = date_ms;
+  }
   return state;
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/cluster/feature_level.h"
+
 namespace jangada::server {
 
 void Liveness::OnStatus(const NodeStatus& status, int64_t now_us) {
@@ -36,6 +38,14 @@ bool Liveness::MayLead(NodeId node, int64_t now_us) const {
   if (it == signs_.end()) return true;
   const NodeCondition& condition = it->second.condition;
   return condition.accepts_produce && condition.disk_stalled_ms == 0;
+}
+
+std::optional<bool> Liveness::HasBucket(NodeId node) const {
+  const auto it = signs_.find(node);
+  if (it == signs_.end() || it->second.condition.feature_level < kBucketStatusFeatureLevel) {
+    return std::nullopt;
+  }
+  return it->second.condition.has_bucket;
 }
 
 int64_t Liveness::LiveForUs(NodeId node, int64_t now_us) const {

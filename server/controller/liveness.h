@@ -33,6 +33,9 @@ class Liveness {
   bool IsFit(NodeId node, int64_t now_us) const;
   /// Fit, and with a disk that works and has room for produced records: fit to lead.
   bool MayLead(NodeId node, int64_t now_us) const;
+  /// Whether it has said that it has a bucket. nullopt: it is not heard, or its program does not
+  /// say.
+  std::optional<bool> HasBucket(NodeId node) const;
   /// How long it has been live without a gap; 0 if it is not live.
   int64_t LiveForUs(NodeId node, int64_t now_us) const;
   /// How long it has been live without a gap and told that it knows the feature level; 0: it does

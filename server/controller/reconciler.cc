@@ -301,6 +301,10 @@ void Reconciler::Impl::ReturnLeaderships() {
     const PartitionInfo* partition = metadata->FindGroup(group);
     if (partition == nullptr || unsettled.contains(group) || busy.contains(group)) continue;
     const NodeId preferred = partition->replicas.front();
+    // It would hand the partition on again: see Drain::HandOverWithoutBucket.
+    if (options.has_bucket && metadata->backup && context.liveness.HasBucket(preferred) == false) {
+      continue;
+    }
     const bool fit = context.liveness.IsFit(preferred, Now());
     if (fit && !context.liveness.MayLead(preferred, Now())) last_full_us[preferred] = Now();
     const auto full = last_full_us.find(preferred);

@@ -84,6 +84,7 @@ class Reconciler {
     int64_t preferred_live_us = 3'000'000;  // a preferred leader must have been back for this long
     size_t transfers_per_round = 4;         // leaderships handed back; more on a large node
     size_t steps_per_round = 64;            // groups asked for their status; likewise
+    bool has_bucket = false;
   };
   struct Context {  // all outlive the reconciler
     Executor& executor;

@@ -190,7 +190,10 @@ struct AlterQueue : Repeatable<false> {
 struct ChangeBackup : Repeatable<true> {
   static constexpr uint32_t kLevel = kBucketFeatureLevel;
   BackupChange change;
-  static void Fields(auto& m, auto& v) { v(m.change); }
+  static void Fields(auto& m, auto& v) {
+    v(m.change);
+    if (auto& restore = m.change.state.restore) v.Trailing(restore->last_tails);
+  }
 };
 
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the

@@ -359,8 +359,9 @@ void FindLostRecords(const Assessment& all, CauseList& causes) {
       .severity = v1::Cause::CRITICAL,
       .what = "{nodes} {has|have} held damaged data of which no replica has a sound copy",
       .next =
-          "put back files that are missing, and check the disks (dmesg, SMART); readers and new "
-          "replicas stop there until the records are given up: jangada recover"};
+          "put back files that are missing, and check the disks (dmesg, SMART); a node with a "
+          "bucket repairs what the backup holds once it can reach it; readers and new replicas "
+          "stop there until the records are repaired or given up: jangada recover"};
   std::map<std::pair<std::string, int32_t>, const v1::NodeReport::Loss*> losses;
   for (const auto& [id, node] : all.nodes) {
     if (!Runs(node) || node.report == nullptr || node.report->losses().empty()) continue;

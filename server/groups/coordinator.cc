@@ -86,7 +86,10 @@ void Coordinator::Apply(const raft::Entry& entry) {
   }
   state_.Apply(*command);
   if (entry.index > replayed_until_) NoteUse(*command);
-  if (std::holds_alternative<EndTransactionCommand>(*command)) AnswerStableReads();
+  if (std::holds_alternative<EndTransactionCommand>(*command) ||
+      std::holds_alternative<StampedEndCommand>(*command)) {
+    AnswerStableReads();
+  }
 }
 
 void Coordinator::NoteUse(const Command& command) {

@@ -18,6 +18,8 @@ constexpr uint8_t kStateWithConsumersVersion = 3;
 constexpr uint8_t kStateWithAssignedTopicsVersion = 4;
 /// Only while a group has an owner.
 constexpr uint8_t kStateWithOwnersVersion = 5;
+/// Only once a commit had a stamp.
+constexpr uint8_t kStateWithCommitsVersion = 6;
 constexpr size_t kOverhead = 64;  // of a node of a map, about
 
 size_t SizeOf(const GroupRecord& record) {
@@ -62,6 +64,16 @@ size_t SizeOf(const std::string& id, const KeptGroup& group) {
 }
 
 }  // namespace
+
+size_t CommittedOffsets::bytes() const {
+  constexpr size_t kFixedBytes = 32;  // of a commit, and of each change
+  size_t bytes = kFixedBytes;
+  for (const Change& change : changes) {
+    bytes += kFixedBytes + change.group.size() + change.topic.size() +
+             (change.previous ? change.previous->metadata.size() : 0);
+  }
+  return bytes;
+}
 
 const KeptGroup* CoordinatorState::Find(const std::string& group) const {
   const auto found = groups_.find(group);
@@ -234,7 +246,29 @@ void CoordinatorState::Do(const EndTransactionCommand& command) {
   transactions_.End(command.producer_id);
   for (const CommitCommand& commit : staged_.End(command.producer_id, command.commit)) {
     Commit(commit);
+    pending_.NoteUnstamped(commit.at_ms);
   }
+}
+
+void CoordinatorState::Do(const StampedEndCommand& command) {
+  transactions_.End(command.producer_id);
+  CommittedOffsets offsets;
+  for (const CommitCommand& commit : staged_.End(command.producer_id, /*commit=*/true)) {
+    for (const auto& [name, topic] : commit.topics) {
+      for (const auto& [partition, committed] : topic.partitions) {
+        const OffsetRecord* previous = FindOffset(commit.group, {name, partition}, topic.topic_id);
+        offsets.changes.push_back({commit.group, name, topic.topic_id, partition, committed.offset,
+                                   previous ? std::optional(*previous) : std::nullopt});
+      }
+    }
+    Commit(commit);
+    groups_.at(commit.group).last_commit = pending_.last_serial() + 1;
+  }
+  pending_.Add(command.stamp, command.at_ms, std::move(offsets));
+}
+
+void CoordinatorState::Do(const bucket::AdvanceWatermark& command) {
+  if (!pending_.is_unused()) pending_.Advance(command);
 }
 
 void CoordinatorState::Do(const SetOwner& command) {
@@ -267,6 +301,7 @@ Bytes CoordinatorState::Encode() const {
   if (with_topics > 0) version = kStateWithAssignedTopicsVersion;
   const quotas::OwnerList owners = quotas::OwnerList::Of(groups_);
   if (owners.NamesAnyUser()) version = kStateWithOwnersVersion;
+  if (!pending_.is_unused()) version = kStateWithCommitsVersion;
 
   fields::Writer writer;
   writer(version), writer(metadata_version_), writer(groups_);
@@ -283,7 +318,17 @@ Bytes CoordinatorState::Encode() const {
     if (!group.assigned_topics.empty()) writer(id), writer(group.assigned_topics);
   }
   if (version >= kStateWithOwnersVersion) writer(owners);
+  if (version >= kStateWithCommitsVersion) {
+    writer(pending_);
+    for (const auto& [id, group] : groups_) writer(group.last_commit);
+  }
   return Bytes(std::move(writer.out));
+}
+
+void CoordinatorState::RestoreCommits(fields::Reader* in) {
+  (*in)(pending_);
+  if (pending_.is_unused()) in->Fail();
+  for (auto& [id, group] : groups_) (*in)(group.last_commit);
 }
 
 void CoordinatorState::RestoreAssignedTopics(fields::Reader* in, bool may_be_none) {
@@ -317,7 +362,7 @@ Status CoordinatorState::Restore(std::string_view state) {
   fields::Reader reader(state);
   int64_t version = 0;
   reader(version);
-  if (version < kStateVersion || version > kStateWithOwnersVersion) {
+  if (version < kStateVersion || version > kStateWithCommitsVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a checkpoint of consumer groups has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
@@ -337,8 +382,10 @@ Status CoordinatorState::Restore(std::string_view state) {
   if (has_owners) {
     quotas::OwnerList owners;
     reader(owners);
-    if (!owners.NamesAnyUser() || !owners.AssignTo(restored.groups_)) reader.Fail();
+    const bool is_needed = owners.NamesAnyUser() || version > kStateWithOwnersVersion;
+    if (!is_needed || !owners.AssignTo(restored.groups_)) reader.Fail();
   }
+  if (version >= kStateWithCommitsVersion) restored.RestoreCommits(&reader);
   if (!reader.AtEnd()) {
     return Error{
         ErrorCode::kDataCorrupt,

@@ -10,9 +10,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "server/bucket/pending_commits.h"
 #include "server/groups/records.h"
 #include "server/groups/staged_offsets.h"
 #include "server/quotas/user_shares.h"
@@ -31,11 +33,34 @@ struct KeptGroup {
   /// See SetGroupAndTopics. A checkpoint holds them apart too.
   TopicIdsByName assigned_topics = {};
   std::string owner = {};  // see SetOwner; likewise
+  /// The serial number of the last stamped commit that changed its offsets; 0: none has. Likewise.
+  uint64_t last_commit = 0;
 
   size_t size() const { return consumers ? consumers->members.size() : record.members.size(); }
   GroupType type() const { return consumers ? GroupType::kConsumer : GroupType::kClassic; }
   static void Fields(auto& m, auto& v) { v(m.record), v(m.idle_since_ms), v(m.topics); }
   friend bool operator==(const KeptGroup&, const KeptGroup&) = default;
+};
+
+/// What a shard of groups knows of a commit: enough for a restore to undo it.
+struct CommittedOffsets {
+  struct Change {
+    std::string group;
+    std::string topic;
+    Uuid topic_id;
+    int32_t partition = 0;
+    int64_t offset = 0;
+    std::optional<OffsetRecord> previous;
+    static void Fields(auto& m, auto& v) {
+      v(m.group), v(m.topic), v(m.topic_id), v(m.partition), v(m.offset), v(m.previous);
+    }
+    friend bool operator==(const Change&, const Change&) = default;
+  };
+  std::vector<Change> changes;
+
+  size_t bytes() const;
+  static void Fields(auto& m, auto& v) { v(m.changes); }
+  friend bool operator==(const CommittedOffsets&, const CommittedOffsets&) = default;
 };
 
 class CoordinatorState {
@@ -48,6 +73,7 @@ class CoordinatorState {
                                  const Uuid& topic_id) const;
   const OpenTransactions& transactions() const { return transactions_; }
   const StagedOffsets& staged() const { return staged_; }
+  const bucket::PendingCommits<CommittedOffsets>& pending() const { return pending_; }
   /// Of the newest metadata version that topics of commits and groups were looked up in. Whoever
   /// serves offsets must know it, or a later one: else a topic that it misses may merely be new.
   uint64_t metadata_version() const { return metadata_version_; }
@@ -76,12 +102,15 @@ class CoordinatorState {
   void Do(const EndTransactionCommand& command);
   void Do(const ChangeConsumerGroup& command);
   void Do(const SetOwner& command);
+  void Do(const StampedEndCommand& command);
+  void Do(const bucket::AdvanceWatermark& command);
   void Commit(const CommitCommand& command);
   void SetRecord(KeptGroup* group, GroupRecord record);
   void SetAssignedTopics(KeptGroup* group, TopicIdsByName topics);
   void DropConsumers(KeptGroup* group);
   void RestoreConsumers(fields::Reader* in, bool may_be_none);
   void RestoreAssignedTopics(fields::Reader* in, bool may_be_none);
+  void RestoreCommits(fields::Reader* in);
   KeptGroup& Touch(const std::string& group);
   void Erase(std::map<std::string, KeptGroup>::iterator group);
   void EraseTopic(KeptGroup* group, std::map<std::string, TopicOffsets>::iterator topic);
@@ -93,6 +122,7 @@ class CoordinatorState {
   // 2. Only producers with an open transaction have staged offsets.
   OpenTransactions transactions_;
   StagedOffsets staged_;
+  bucket::PendingCommits<CommittedOffsets> pending_;
 };
 
 }  // namespace jangada::server::groups

@@ -23,6 +23,10 @@ Participant::Options Coordinator::ParticipantOptionsOf(const CoordinatorOptions&
           .encode_begin = [](const BeginTransaction& begun) { return EncodeCommand(begun); },
           .encode_end =
               [](const storage::Marker& marker) {
+                if (marker.stamp.is_set()) {
+                  return EncodeCommand(
+                      StampedEndCommand{marker.producer_id, marker.stamp, marker.timestamp_ms});
+                }
                 return EncodeCommand(EndTransactionCommand{marker.producer_id, marker.commit});
               },
           .end_type = raft::EntryType::kCommand};

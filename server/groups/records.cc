@@ -22,7 +22,9 @@ constexpr std::array<uint32_t, std::variant_size_v<Command>> kLevels = {
     kTransactionsFeatureLevel,
     kConsumerProtocolFeatureLevel,
     kAssignedTopicsFeatureLevel,
-    kOwnersFeatureLevel};
+    kOwnersFeatureLevel,
+    kStampsFeatureLevel,
+    kStampsFeatureLevel};
 static_assert(kLevels.back() != 0, "a new kind of command needs a feature level");
 
 constexpr size_t kMaxIdInLog = 128;

@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "server/bucket/commit_watermark.h"
 #include "server/groups/consumer_records.h"
 #include "server/groups/requests.h"
 #include "server/partition/open_transactions.h"
@@ -157,6 +158,15 @@ struct EndTransactionCommand {
   friend bool operator==(const EndTransactionCommand&, const EndTransactionCommand&) = default;
 };
 
+/// The marker of a commit that has a stamp.
+struct StampedEndCommand {
+  int64_t producer_id = -1;
+  bucket::CommitStamp stamp;
+  int64_t at_ms = 0;
+  static void Fields(auto& m, auto& v) { v(m.producer_id), v(m.stamp), v(m.at_ms); }
+  friend bool operator==(const StampedEndCommand&, const StampedEndCommand&) = default;
+};
+
 /// From now on the group takes that user's share. It is created if it is not there.
 struct SetOwner {
   std::string group;
@@ -167,10 +177,10 @@ struct SetOwner {
 };
 
 /// Never reorder: the place is the kind on disk.
-using Command =
-    std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand, ExpireGroups,
-                 DropTopics, BeginTransaction, StageCommand, EndTransactionCommand,
-                 ChangeConsumerGroup, SetGroupAndTopics, SetOwner>;
+using Command = std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand,
+                             ExpireGroups, DropTopics, BeginTransaction, StageCommand,
+                             EndTransactionCommand, ChangeConsumerGroup, SetGroupAndTopics,
+                             SetOwner, StampedEndCommand, bucket::AdvanceWatermark>;
 
 /// A group's id as a line of the log may show it: clients choose it, of any bytes and length.
 std::string ForLog(const std::string& group);

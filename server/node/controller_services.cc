@@ -40,7 +40,9 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
                                                                    .liveness = liveness_,
                                                                    .host = context.host}) {
   reconciler_ = std::make_unique<Reconciler>(
-      Reconciler::Options{.self = self.id, .preferred_live_us = context.preferred_live_us},
+      Reconciler::Options{.self = self.id,
+                          .preferred_live_us = context.preferred_live_us,
+                          .has_bucket = context.replicas.has_bucket()},
       Reconciler::Context{.executor = executor_,
                           .transport = context.transport,
                           .liveness = liveness_,

@@ -84,7 +84,8 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                                .store = *store_,
                                .disk_stall_ms = config_.raft.disk_stall_ms,
                                .rollback_guard = rollback_guard_,
-                               .commit = surroundings.commit},
+                               .commit = surroundings.commit,
+                               .has_bucket = bucket_ != nullptr},
       [this] { OnStatusRound(); });
   drain_ = std::make_unique<server::Drain>(
       server::Drain::Context{.executor = controller_shard(),
@@ -132,6 +133,7 @@ void NodeServices::OnStatusRound() {
   controller_services_->NoteCurrency();
   broker_->SetNodes(LookAtNodes());
   leaders_.EraseDeleted(*metadata_.Get());
+  drain_->HandOverWithoutBucket();
   if (store_->may_have_lost_groups()) CheckIfInSyncAgain();
 }
 

@@ -126,6 +126,9 @@ Compactor::Extent Compactor::ExtentNow(bool at_once) const {
   const PartitionState& state = context_.state;
   const TopicConfig& config = context_.config;
   int64_t limit = state.last_stable_offset();
+  // A restore may abort a pending commit, and then needs the values that it has replaced.
+  if (context_.uploader != nullptr)
+    limit = std::min(limit, context_.uploader->FirstPendingOffset());
   if (!at_once) {
     const int64_t spared_ms =
         std::min({kSparedMs, config.segment_ms, config.max_compaction_lag_ms});

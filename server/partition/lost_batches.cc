@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "base/log.h"
+#include "server/partition/bucket/tiered_log.h"
 #include "server/partition/lost_markers.h"
+#include "storage/cleaner/cleaned_entries.h"
 #include "storage/record_batch/blank.h"
 
 namespace jangada::server {
@@ -16,6 +18,50 @@ constexpr size_t kBatchesInCommand = 1000;
 constexpr size_t kReadBytes = 1 << 20;
 
 }  // namespace
+
+/// A copy that is less clean than this log could bring a deleted key back. A thinned one cannot be
+/// applied, so this replica's own pass, and with it a checkpoint, must have covered it.
+bool LostBatches::IsCleanEnough(const raft::Entry& copy, int64_t cleaned) const {
+  const LogCleaning& cleaning = replica_.cleaning();
+  return std::max(copy.base_offset, cleaned) >= cleaning.promised() &&
+         (!storage::IsCleaned(copy) || copy.base_offset < cleaning.mark().clean_point);
+}
+
+void LostBatches::Repair(std::vector<raft::Entry> copies, int64_t cleaned, Callback<Status> done) {
+  if (!replica_.IsRunning()) return done(PartitionClosed());
+  storage::DamageTable& damage = core_.context().store.damage();
+  std::vector<raft::Entry> entries;
+  size_t bytes = 0;
+  for (raft::Entry& copy : copies) {
+    const std::vector<storage::DamagedEntry> lost = damage.Lost(core_.group(), copy.base_offset, 1);
+    // One leader writes each term, so the term and the offsets identify a committed batch.
+    const bool is_same =
+        !lost.empty() && lost[0].is_batch() && lost[0].position.index <= replica_.applied() &&
+        lost[0].position.term == copy.term && lost[0].base_offset == copy.base_offset &&
+        lost[0].end_offset == copy.base_offset + copy.record_count;
+    if (!is_same || lost[0].end_offset <= state_.log_start_offset()) continue;
+    if (!IsCleanEnough(copy, cleaned)) continue;
+    copy.index = lost[0].position.index;
+    bytes += copy.payload.size();
+    entries.push_back(std::move(copy));
+  }
+  if (entries.empty()) return done({});
+  if (const Status blanked = BlankDeletedRecords(state_.log_start_offset(), &entries);
+      !blanked.ok()) {
+    return done(blanked);
+  }
+  auto on_replaced = [&damage, group = core_.group(), offset = entries.front().base_offset, bytes,
+                      count = entries.size(),
+                      done = std::move(done)](const Status& status) mutable {
+    if (status.ok()) {
+      damage.CountRepaired(count, bytes);
+      log::Info("repaired damaged records from the bucket group={} offset={} batches={}",
+                group.value(), offset, count);
+    }
+    done(status);
+  };
+  replica_.ReplaceEntries(std::move(entries), std::move(on_replaced));
+}
 
 // It reads first: a leader that has just started knows of no damage, and a disk may have come back.
 void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {

@@ -1,9 +1,11 @@
-// LostBatches: gives up the batches of which no replica has a sound copy. Only an operator orders
-// that, and the decision is replicated. Their offsets stay, in empty batches, so that readers and
-// new replicas get past them. On the partition's shard.
+// LostBatches: the batches of which no replica has a sound copy. They are repaired from the backup
+// if that has them, or else given up. Only an operator orders that, and the decision is replicated.
+// Their offsets stay, in empty batches, so that readers and new replicas get past them. On the
+// partition's shard.
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "base/callback.h"
 #include "server/partition/partition_core.h"
@@ -16,12 +18,15 @@ class LostBatches {
   LostBatches(const LostBatches&) = delete;
   LostBatches& operator=(const LostBatches&) = delete;
 
+  /// See Partition::RepairLost.
+  void Repair(std::vector<raft::Entry> copies, int64_t cleaned, Callback<Status> done);
   /// See Partition::GiveUpLost.
   void GiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
   /// Every replica replaces the batches when it applies the command.
   void OnGivenUp(const GiveUpCommand& command);
 
  private:
+  bool IsCleanEnough(const raft::Entry& copy, int64_t cleaned) const;
   /// GiveUp, once the store has done the writes before: the answer promises readable offsets.
   void GiveUpBehindWrites(int64_t base_offset, int64_t end_offset, Callback<Status> done);
   /// At an offset that cannot be read. See lost_markers.h.

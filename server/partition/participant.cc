@@ -225,14 +225,14 @@ std::optional<Status> Participant::AnswerRepeatedMarker(const TransactionEnd& en
 void Participant::WriteMarker(const TransactionEnd& end, Callback<Status> done) {
   const int64_t producer_id = end.producer.producer_id;
   const std::optional<OpenTransaction> open = proposed_.End(producer_id);
-  const storage::Marker marker{
-      .producer_id = producer_id,
-      .epoch = end.producer.epoch,
-      .commit = end.commit,
-      .coordinator_epoch = end.coordinator_epoch,
-      .timestamp_ms = context_.DateMs(),
-      .first_offset = open ? open->first_offset : -1,
-      .stable_offset = proposed_.StableOffset(replica_->next_offset() + 1)};
+  const storage::Marker marker{.producer_id = producer_id,
+                               .epoch = end.producer.epoch,
+                               .commit = end.commit,
+                               .coordinator_epoch = end.coordinator_epoch,
+                               .timestamp_ms = context_.DateMs(),
+                               .first_offset = open ? open->first_offset : -1,
+                               .stable_offset = proposed_.StableOffset(replica_->next_offset() + 1),
+                               .stamp = end.stamp};
   const std::pair key(producer_id, end.number);
   const Status proposed =
       Propose(options_.end_type, options_.encode_end(marker), [this, key](const Status& fate) {

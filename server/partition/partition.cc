@@ -86,6 +86,7 @@ Partition::Partition(const PartitionOptions& options, const ReplicaContext& cont
 Partition::~Partition() = default;
 
 void Partition::OnCommand(const PartitionCommand& command) {
+  if (std::holds_alternative<bucket::AdvanceWatermark>(command)) return;
   if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) lost_batches_.OnGivenUp(*give_up);
   if (const auto* open = std::get_if<queues::OpenQueue>(&command)) queues_.OnReplaced(open->id);
   if (const auto* close = std::get_if<queues::CloseQueue>(&command)) queues_.OnReplaced(close->id);
@@ -198,9 +199,10 @@ void Partition::FindEpochEnd(int32_t epoch, Callback<Result<EpochEnd>> done) {
   offset_finder_.FindEpochEnd(epoch, std::move(done));
 }
 
-void Partition::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done) {
+void Partition::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done,
+                              int64_t backup_wait_us) {
   if (core_.is_restoring()) return done(BeingRestored());
-  trimmer_.DeleteRecords(offset, std::move(done));
+  trimmer_.DeleteRecords(offset, backup_wait_us, std::move(done));
 }
 
 void Partition::Compact(Callback<Result<int64_t>> done) {
@@ -215,6 +217,11 @@ void Partition::Compact(Callback<Result<int64_t>> done) {
 
 void Partition::GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
   lost_batches_.GiveUp(base_offset, end_offset, std::move(done));
+}
+
+void Partition::RepairLost(std::vector<raft::Entry> copies, int64_t cleaned,
+                           Callback<Status> done) {
+  lost_batches_.Repair(std::move(copies), cleaned, std::move(done));
 }
 
 // ---- what can be seen ----

@@ -85,8 +85,9 @@ class Partition final : public ReplicatedLog {
 
   /// Records below `offset` (-1: below the high watermark) go; answers the new log start offset.
   /// kOffsetOutOfRange above the high watermark; kTimeout. kFailedPrecondition: the topic is
-  /// compacted, and its policy does not include `delete`.
-  void DeleteRecords(int64_t offset, Callback<Result<int64_t>> done);
+  /// compacted, and its policy does not include `delete`. `backup_wait_us`: see
+  /// Broker::DeleteConsumedRecords.
+  void DeleteRecords(int64_t offset, Callback<Result<int64_t>> done, int64_t backup_wait_us = 0);
 
   /// Has every replica clean all that may be cleaned now, however little of it is dirty. Answers
   /// the clean point once that is committed; View tells how far the replicas are.
@@ -97,6 +98,10 @@ class Partition final : public ReplicatedLog {
   /// that is committed. Others stay as they are. kUnavailable: a member has yet to say whether it
   /// has a copy. REQUIRES: the cluster has kRepairFeatureLevel.
   void GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+
+  /// Replaces batches of which no replica has a sound copy by those of `copies` that are the same.
+  /// They are from the bucket, where compaction has cleaned them below `cleaned`. On any replica.
+  void RepairLost(std::vector<raft::Entry> copies, int64_t cleaned, Callback<Status> done);
 
   queues::PartitionQueues& queues() { return queues_; }
 

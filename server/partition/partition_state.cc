@@ -18,6 +18,7 @@ constexpr uint8_t kCompactedStateVersion = 3;
 constexpr uint8_t kStateWithDeletedRecordsEndVersion = 4;
 constexpr uint8_t kStateWithQueuesVersion = 5;
 constexpr uint8_t kStateWithChunksVersion = 6;
+constexpr uint8_t kStateWithCommitsVersion = 7;
 constexpr uint8_t kCommandVersion = 1;
 // Never renumber: on disk.
 constexpr uint8_t kTrim = 1;
@@ -30,6 +31,7 @@ constexpr uint8_t kOpenQueue = 7;
 constexpr uint8_t kCloseQueue = 8;
 constexpr uint8_t kSettleQueue = 9;
 constexpr uint8_t kBucket = 10;
+constexpr uint8_t kAdvanceWatermark = 11;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -56,7 +58,7 @@ std::optional<PartitionCommand> DecodeFields(std::string_view bytes) {
 
 std::optional<PartitionCommand> DecodeBucketCommand(std::string_view bytes) {
   std::optional<PartitionCommand> command = DecodeFields<bucket::BucketCommand>(bytes);
-  constexpr auto kLast = bucket::BucketCommand::Kind::kRepeat;
+  constexpr auto kLast = bucket::BucketCommand::Kind::kRewriteFrom;
   if (command && std::get<bucket::BucketCommand>(*command).kind > kLast) command.reset();
   return command;
 }
@@ -110,6 +112,9 @@ Bytes EncodeCommand(const PartitionCommand& command) {
   } else if (const auto* of_bucket = std::get_if<bucket::BucketCommand>(&command)) {
     AppendBig<uint8_t>(&out, kBucket);
     out += EncodeFields(*of_bucket);
+  } else if (const auto* advance = std::get_if<bucket::AdvanceWatermark>(&command)) {
+    AppendBig<uint8_t>(&out, kAdvanceWatermark);
+    out += EncodeFields(*advance);
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -139,6 +144,9 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
   if (kind == kCloseQueue) return DecodeFields<queues::CloseQueue>(in.Take(in.remaining()));
   if (kind == kSettleQueue) return DecodeFields<queues::SettleQueue>(in.Take(in.remaining()));
   if (kind == kBucket) return DecodeBucketCommand(in.Take(in.remaining()));
+  if (kind == kAdvanceWatermark) {
+    return DecodeFields<bucket::AdvanceWatermark>(in.Take(in.remaining()));
+  }
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();
@@ -213,6 +221,12 @@ void PartitionState::ApplyMarker(const raft::Entry& entry) {
   }
   if (!marker->commit && marker->first_offset >= 0) last_abort_offset_ = entry.base_offset;
   transactions_.EndBelow(marker->stable_offset);
+  if (marker->stamp.is_set()) {
+    pending_.Add(marker->stamp, marker->timestamp_ms,
+                 {marker->producer_id, marker->first_offset, entry.base_offset});
+  } else if (marker->commit && marker->first_offset >= 0) {
+    pending_.NoteUnstamped(marker->timestamp_ms);
+  }
 }
 
 void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& command) {
@@ -243,6 +257,8 @@ void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& com
     }
   } else if (const auto* of_bucket = std::get_if<bucket::BucketCommand>(&command)) {
     ApplyBucket(entry.term, *of_bucket);
+  } else if (const auto* advance = std::get_if<bucket::AdvanceWatermark>(&command)) {
+    if (!pending_.is_unused()) pending_.Advance(*advance);
   }
 }
 
@@ -262,6 +278,8 @@ void PartitionState::ApplyBucket(raft::Term term, const bucket::BucketCommand& c
                           .delete_horizon = compaction_.points().delete_horizon});
   if (!queues) return;
   queues_ = *std::move(queues);
+  // The stamps of the replayed markers name the former cluster's coordinators.
+  pending_ = {};
   // Their last batches may be lost, and they could never fill that hole in their sequence.
   producers_.Clear();
   // Whichever former epoch a consumer knows, its records end where the restored ones do.
@@ -328,6 +346,10 @@ std::optional<TimePeak> PartitionState::first_dirty_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  if (!pending_.is_unused()) {
+    AppendBig<uint8_t>(&out, kStateWithCommitsVersion);
+    AppendSized(&out, EncodeFields(pending_));
+  }
   if (!chunks_.is_unused()) {
     AppendBig<uint8_t>(&out, kStateWithChunksVersion);
     AppendSized(&out, chunks_.Encode());
@@ -381,10 +403,17 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   compaction_ = {};
   queues_ = {};
   chunks_ = bucket::BucketState::Unused(log_start_offset);
+  pending_ = {};
   if (state.empty()) return Status();
 
   ByteReader in(state);
   auto version = in.Big<uint8_t>();
+  if (version == kStateWithCommitsVersion) {
+    fields::Reader pending(in.Sized());
+    pending(pending_);
+    version = in.Big<uint8_t>();
+    if (!in.ok() || !pending.AtEnd() || pending_.is_unused()) return Damaged();
+  }
   if (version == kStateWithChunksVersion) {
     std::optional<bucket::BucketState> chunks = bucket::BucketState::Decode(in.Sized());
     version = in.Big<uint8_t>();

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "raft/types.h"
 #include "server/bucket/bucket_state.h"
+#include "server/bucket/pending_commits.h"
 #include "server/partition/compaction_state.h"
 #include "server/partition/open_transactions.h"
 #include "server/partition/producers.h"
@@ -54,8 +55,8 @@ struct GiveUpCommand {
 using PartitionCommand =
     std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction,
                  CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue,
-                 bucket::BucketCommand>;
-static_assert(std::variant_size_v<PartitionCommand> == 9,
+                 bucket::BucketCommand, bucket::AdvanceWatermark>;
+static_assert(std::variant_size_v<PartitionCommand> == 10,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 
@@ -83,6 +84,17 @@ struct TimePeak {
 inline bool operator==(const CompactQueue<TimePeak>& a, const CompactQueue<TimePeak>& b) {
   return std::ranges::equal(a, b);
 }
+
+/// What a partition knows of a commit.
+struct CommittedRecords {
+  int64_t producer_id = 0;
+  int64_t first_offset = -1;  // -1: it has no records here
+  int64_t marker_offset = 0;
+
+  static size_t bytes() { return 32; }
+  static void Fields(auto& m, auto& v) { v(m.producer_id), v(m.first_offset), v(m.marker_offset); }
+  friend bool operator==(const CommittedRecords&, const CommittedRecords&) = default;
+};
 
 class PartitionState {
  public:
@@ -127,6 +139,7 @@ class PartitionState {
   const CompactionState& compaction() const { return compaction_; }
   const queues::QueueStates& queues() const { return queues_; }
   const bucket::BucketState& chunks() const { return chunks_; }
+  const bucket::PendingCommits<CommittedRecords>& pending() const { return pending_; }
   /// The term that wrote `offset`; 0 when it was trimmed or is not there.
   raft::Term EpochOf(int64_t offset) const;
   const std::vector<EpochStart>& epochs() const { return epochs_; }
@@ -179,6 +192,7 @@ class PartitionState {
   int64_t deleted_records_end_offset_ = 0;
   queues::QueueStates queues_;
   bucket::BucketState chunks_;
+  bucket::PendingCommits<CommittedRecords> pending_;
 };
 
 }  // namespace jangada::server

@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "server/cluster/producer_identity.h"
+#include "storage/record_batch/marker.h"
 
 namespace jangada::server {
 
@@ -56,6 +57,7 @@ struct TransactionEnd {
   TransactionNumber number;
   bool commit = false;
   int32_t coordinator_epoch = 0;
+  storage::CommitStamp stamp = {};  // it travels beside the fields
   static void Fields(auto& m, auto& v) {
     v(m.producer), v(m.number), v(m.commit), v(m.coordinator_epoch);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/bucket/bucket.h"
 #include "server/partition/bucket/chunk_retention.h"
 #include "server/partition/retention.h"
 #include "storage/timestamps.h"
@@ -15,6 +16,7 @@ constexpr uint64_t kRetentionPhases = 64;  // the partitions of a node look at d
 // Where only the records tell their age, so much is read at one look, and at once.
 constexpr int64_t kMostJudgedBytes = 256 << 20;
 constexpr size_t kJudgedAtOnce = 1 << 20;
+constexpr int64_t kPollBackupUs = 100'000;
 
 /// The rows as if no queue had written to the log: acknowledgements must not make retention.bytes
 /// delete records earlier. Where their bytes are not known exactly, more is kept.
@@ -50,7 +52,8 @@ void Trimmer::OnLeadershipLost() { core_.executor().Cancel(std::exchange(retenti
 
 // ---- trims ----
 
-void Trimmer::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done) {
+void Trimmer::DeleteRecords(int64_t offset, int64_t backup_wait_us,
+                            Callback<Result<int64_t>> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
   if (core_.config().compacts && !core_.config().deletes_old) {
     return done(Error{ErrorCode::kFailedPrecondition,
@@ -60,7 +63,31 @@ void Trimmer::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done) {
   if (offset == kLatestOffset) offset = state_.high_watermark();
   if (offset < 0 || offset > state_.high_watermark()) return done(core_.OutOfRange(offset));
   if (offset <= state_.log_start_offset()) return done(state_.log_start_offset());
-  ProposeTrim(offset, std::move(done));
+  AwaitBackup(offset, core_.context().AgreedDateMs(), core_.executor().NowUs() + backup_wait_us,
+              std::move(done));
+}
+
+/// A restore aborts a transaction that is not whole in the bucket, and its program then reads its
+/// input again. Whether one from before that date has read this partition is not known here.
+bool Trimmer::MayHoldInputOfPendingCommits(int64_t date_ms) const {
+  const bucket::Bucket* const bucket = core_.options().bucket;
+  return bucket != nullptr && bucket->ownership() != bucket::Ownership::kReader &&
+         core_.config().uploads && state_.has_transactions() &&
+         core_.options().feature_level() >= kStampsFeatureLevel &&
+         bucket->commits_whole_before_ms() < date_ms + bucket->tuning().positions_margin_ms;
+}
+
+void Trimmer::AwaitBackup(int64_t offset, int64_t date_ms, int64_t deadline_us,
+                          Callback<Result<int64_t>> done) {
+  if (core_.executor().NowUs() >= deadline_us || !MayHoldInputOfPendingCommits(date_ms)) {
+    return ProposeTrim(offset, std::move(done));
+  }
+  core_.executor().After(kPollBackupUs, [=, this, lifetime = core_.lifetime().watch(),
+                                         done = std::move(done)]() mutable {
+    if (lifetime.has_ended()) return done(PartitionClosed());
+    if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
+    AwaitBackup(offset, date_ms, deadline_us, std::move(done));
+  });
 }
 
 /// Where transactions wrote, the trim says where the last committed record ends that it deletes:

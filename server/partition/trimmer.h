@@ -21,7 +21,7 @@ class Trimmer {
   Trimmer& operator=(const Trimmer&) = delete;
 
   /// See Partition::DeleteRecords.
-  void DeleteRecords(int64_t offset, Callback<Result<int64_t>> done);
+  void DeleteRecords(int64_t offset, int64_t backup_wait_us, Callback<Result<int64_t>> done);
 
   void OnBatchApplied() { appended_since_check_ = true; }
   void OnConfigChanged();
@@ -38,6 +38,9 @@ class Trimmer {
     int64_t retention_ms = 0;  // by which it judges
   };
 
+  bool MayHoldInputOfPendingCommits(int64_t date_ms) const;
+  void AwaitBackup(int64_t offset, int64_t date_ms, int64_t deadline_us,
+                   Callback<Result<int64_t>> done);
   void ProposeTrim(int64_t offset, Callback<Result<int64_t>> done);
   void ArmRetention();
   void CheckRetention();

@@ -147,6 +147,7 @@ void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   out->set_feature_level(condition.feature_level);
   out->set_date_ms(condition.date_ms);
   out->set_disk_stalled_ms(condition.disk_stalled_ms);
+  out->set_has_bucket(condition.has_bucket);
   if (status.generation.lineage.IsZero()) return;
   EncodeGeneration(status.generation, out->mutable_generation());
 }
@@ -342,7 +343,8 @@ std::optional<NodeStatus> DecodeStatus(NodeId from, const v1::PeerStatus& status
                    .feature_level = std::max(1U, status.feature_level()),
                    .date_ms = std::max<int64_t>(0, status.date_ms()),
                    .disk_stalled_ms = std::max<int64_t>(0, status.disk_stalled_ms()),
-                   .commit = status.commit()};
+                   .commit = status.commit(),
+                   .has_bucket = status.has_bucket()};
   out.generation = DecodeGeneration(status.generation());
   for (const uint64_t group : status.refilling()) {
     out.condition.repairing.push_back(GroupId(group));

@@ -211,7 +211,9 @@ bool Repairer::IsCleanEnough(const raft::Entry& copy, int64_t cleaned) const {
 void Repairer::TakeCopies(Search search, RepairAnswer answer) {
   std::vector<raft::Entry>& copies = answer.entries;
   const auto last = std::find_if(copies.rbegin(), copies.rend(), storage::IsCleaned);
-  if (last == copies.rend()) return Replace(std::move(copies));
+  // A donor that has never cleaned has thinned batches only from a restore, and those can be
+  // applied.
+  if (last == copies.rend() || answer.checkpoint.empty()) return Replace(std::move(copies));
   const raft::Index index = search.entry.position.index;
   const auto verdict = copies_.Cover(answer.checkpoint, last->index, [this, answer, index] {
     const bool still_fit = std::ranges::all_of(answer.entries, [&](const raft::Entry& copy) {

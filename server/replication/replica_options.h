@@ -56,6 +56,10 @@ struct ReplicaContext {
   bool MayDeleteByAge() const { return date == nullptr || date->IsAgreed(executor); }
   /// For stamps: milliseconds since 1970.
   int64_t DateMs() const { return date == nullptr ? executor.WallNowMs() : date->NowMs(executor); }
+  /// The same, but within a second of most nodes' clocks where those are known.
+  int64_t AgreedDateMs() const {
+    return date == nullptr ? DateMs() : date->AgreedNowMs(executor).value_or(DateMs());
+  }
 };
 
 }  // namespace jangada::server

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/printable.h"
+#include "server/cluster/backup_state.h"
 #include "server/cluster/feature_level.h"
 #include "server/partition/transaction_troubles.h"
 #include "server/transactions/transactional_id.h"
@@ -252,6 +253,13 @@ void Coordinator::End(EndTransaction request, Callback<Result<ProducerIdentity>>
   });
 }
 
+/// Stamps serve only the backup. It may begin a moment after the first commit.
+bool Coordinator::StampsCommits() const {
+  const ClusterMetadataPtr metadata = options_.host->metadata();
+  return options_.has_bucket && metadata->feature_level >= kStampsFeatureLevel &&
+         (metadata->backup == nullptr || !metadata->backup->is_read_only);
+}
+
 void Coordinator::ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done) {
   const EndCommand command{SubjectOf(std::move(request.transactional_id)), request.producer,
                            request.commit, request.raises_epoch};
@@ -259,8 +267,12 @@ void Coordinator::ProposeEnd(EndTransaction request, Callback<Result<ProducerIde
     if (!kept.ok()) return done(kept.error());
     done((*kept)->producer);
   };
-  if (!command.raises_epoch) return Propose(command, std::move(answer));
-  ProposeRaising(command, std::move(answer));
+  const auto propose = [this, &answer](const auto& end) {
+    if (!end.raises_epoch) return Propose(end, std::move(answer));
+    ProposeRaising(end, std::move(answer));
+  };
+  if (!command.commit || !StampsCommits()) return propose(command);
+  propose(StampedEndCommand{command, options_.replica.group, context_.AgreedDateMs()});
 }
 
 // ---- participants ----

@@ -53,6 +53,7 @@ struct CoordinatorOptions {
   /// one message. Users share it as server/quotas/user_shares.h says.
   size_t max_bytes = 16 << 20;
   int64_t housekeeping_us = 10'000'000;  // how often a leader looks which ids to forget
+  bool has_bucket = false;               // its node has
 };
 
 class Coordinator final : public ReplicatedLog {
@@ -120,6 +121,7 @@ class Coordinator final : public ReplicatedLog {
   void Propose(const Command& command, Judged done);
   /// Linearizably; nullptr where the id is not known.
   void Read(std::string transactional_id, Judged done);
+  bool StampsCommits() const;
   void ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done);
   void Admit(const std::string& transactional_id, std::vector<GroupId> participants,
              const Result<const KeptId*>& kept, Callback<Result<Admission>> done);
@@ -142,6 +144,7 @@ class Coordinator final : public ReplicatedLog {
   void FenceIfRestored();
   void ProposeFence(int64_t delay_us);
   void OnFenced();
+  void ForceWatermark();
 
   // ---- coordinator_views.cc ----
   TransactionDescription DescriptionOf(const std::string& transactional_id, const KeptId& kept,

@@ -68,6 +68,18 @@ void Coordinator::OnFenced() {
 
 // ---- the logs of participants went back ----
 
+/// A participant may have lost the marker of a pending commit. That commit would never be whole,
+/// and a restore would abort all that follow it.
+void Coordinator::ForceWatermark() {
+  if (table_.pending().commits().empty()) return;
+  const int64_t now_ms = context_.AgreedDateMs();
+  bucket::AdvanceWatermark force{.watermark = {.forced_ms = now_ms}, .date_ms = now_ms};
+  force.watermark.through.Raise(table_.pending().commits().back().stamp);
+  // If this is lost, the watermark is forced after an hour.
+  replica_.Append(raft::EntryType::kCommand, EncodeCommand(force), 0,
+                  [](const Result<Proposed>&) {});
+}
+
 void Coordinator::AbortInvolving(std::vector<GroupId> participants, Callback<Result<size_t>> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
   std::ranges::sort(participants);
@@ -75,6 +87,7 @@ void Coordinator::AbortInvolving(std::vector<GroupId> participants, Callback<Res
   Read("", [this, participants = std::move(participants),
             done = std::move(done)](const Result<const KeptId*>& read) mutable {
     if (!read.ok()) return done(read.error());
+    ForceWatermark();
     const auto is_named = [&participants](GroupId group) {
       return std::ranges::binary_search(participants, group);
     };

@@ -30,18 +30,15 @@ void DeferredMarkers::Send(int64_t now_us) {
 void DeferredMarkers::SendOne(const Decided& decided, GroupId participant) {
   const Key key(decided.transaction.number, participant);
   sent_[key] = State::kUnderWay;
-  calls_.End(group_, participant,
-             {.producer = decided.marker,
-              .number = decided.transaction.number,
-              .commit = decided.commit,
-              .coordinator_epoch = coordinator_epoch_},
-             lifetime_.Guard([this, key](bool ended) {
-               if (ended) {
-                 sent_[key] = State::kCommitted;
-               } else {
-                 sent_.erase(key);
-               }
-             }));
+  TransactionEnd end = table_.EndOf(decided);
+  end.coordinator_epoch = coordinator_epoch_;
+  calls_.End(group_, participant, end, lifetime_.Guard([this, key](bool ended) {
+    if (ended) {
+      sent_[key] = State::kCommitted;
+    } else {
+      sent_.erase(key);
+    }
+  }));
 }
 
 DeferCommand DeferredMarkers::Progress(size_t most) const {

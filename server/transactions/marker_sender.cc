@@ -51,10 +51,8 @@ void MarkerSender::SendNext(Lines::iterator line) {
       state.delivered = transaction.number;
       continue;
     }
-    state.sending = {.producer = decided.marker,
-                     .number = transaction.number,
-                     .commit = decided.commit,
-                     .coordinator_epoch = coordinator_epoch_};
+    state.sending = context_.table.EndOf(decided);
+    state.sending.coordinator_epoch = coordinator_epoch_;
     state.missing = {transaction.participants.begin(), transaction.participants.end()};
     state.sending_since_us = context_.executor.NowUs();
     state.backoff.Reset();

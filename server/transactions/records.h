@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "server/bucket/commit_watermark.h"
 #include "server/partition/transaction_calls.h"
 
 namespace jangada::server::transactions {
@@ -66,6 +67,14 @@ struct EndCommand {
     v(m.subject), v(m.producer), v(m.commit), v(m.raises_epoch);
   }
   friend bool operator==(const EndCommand&, const EndCommand&) = default;
+};
+
+/// The same, and a commit gets a stamp. From kStampsFeatureLevel on.
+struct StampedEndCommand : EndCommand {
+  GroupId coordinator;  // whose log this is
+  int64_t date_ms = 0;  // as most nodes have it
+  static void Fields(auto& m, auto& v) { EndCommand::Fields(m, v), v(m.coordinator), v(m.date_ms); }
+  friend bool operator==(const StampedEndCommand&, const StampedEndCommand&) = default;
 };
 
 /// The decision of a time-out or an operator.
@@ -129,8 +138,9 @@ struct FenceCommand {
 
 /// Never reorder: the place is the kind on disk.
 using Command = std::variant<InitCommand, AddCommand, EndCommand, AbortCommand, CompleteCommand,
-                             ExpireCommand, DeferCommand, FenceCommand, OwnedInitCommand>;
-static_assert(std::variant_size_v<Command> == 9,
+                             ExpireCommand, DeferCommand, FenceCommand, OwnedInitCommand,
+                             StampedEndCommand, bucket::AdvanceWatermark>;
+static_assert(std::variant_size_v<Command> == 11,
               "programs without a new kind of command stop at it: give it a feature level");
 
 Bytes EncodeCommand(const Command& command);

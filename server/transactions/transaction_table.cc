@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/crc32c.h"
 #include "server/cluster/fields.h"
 #include "server/transactions/requests.h"
 
@@ -12,8 +13,9 @@ namespace {
 
 constexpr uint8_t kStateVersion = 1;
 constexpr uint8_t kStateVersionWithDeferred = 2;
-constexpr uint8_t kRestoredStateVersion = 3;    // version 2, and the id of the restored cluster
-constexpr uint8_t kStateVersionWithOwners = 4;  // version 3, and the owners
+constexpr uint8_t kRestoredStateVersion = 3;     // version 2, and the id of the restored cluster
+constexpr uint8_t kStateVersionWithOwners = 4;   // version 3, and the owners
+constexpr uint8_t kStateVersionWithCommits = 5;  // version 4, and the pending commits
 // In memory, about.
 constexpr size_t kIdBytes = sizeof(KeptId) + 32;  // with its node of the map
 constexpr size_t kDecidedBytes = sizeof(Decided) + 16;
@@ -129,6 +131,18 @@ const Decided* TransactionTable::FindDecided(std::string_view transactional_id,
   return found == deferred_.end() ? nullptr : WithNumber(found->second, number);
 }
 
+TransactionEnd TransactionTable::EndOf(const Decided& decided) const {
+  const TransactionNumber number = decided.transaction.number;
+  TransactionEnd end{.producer = decided.marker, .number = number, .commit = decided.commit};
+  if (!decided.commit) return end;
+  // It was decided after it began, and mostly a moment ago.
+  for (auto commit = pending_.commits().rbegin(); commit != pending_.commits().rend(); ++commit) {
+    if (commit->part.number == number) end.stamp = commit->stamp;
+    if (end.stamp.is_set() || commit->stamp.index < number.index) break;
+  }
+  return end;
+}
+
 Status TransactionTable::Apply(const Command& command, TransactionNumber place) {
   return std::visit([this, place](const auto& body) { return Do(body, place); }, command);
 }
@@ -230,6 +244,23 @@ Status TransactionTable::Do(const EndCommand& command, TransactionNumber) {
   });
 }
 
+Status TransactionTable::Do(const StampedEndCommand& command, TransactionNumber place) {
+  const std::string& id = command.subject.transactional_id;
+  const KeptId* kept = Find(id);
+  const bool was_ongoing = kept != nullptr && kept->ongoing.has_value();
+  TRY(Do(static_cast<const EndCommand&>(command), place));
+  if (!was_ongoing || kept->ongoing || !kept->decided.back().commit) return {};
+  const Transaction& committed = kept->decided.back().transaction;
+  pending_.Add({command.coordinator.value(), place.term, place.index}, command.date_ms,
+               {committed.number, Crc32c(id), committed.participants});
+  return {};
+}
+
+Status TransactionTable::Do(const bucket::AdvanceWatermark& command, TransactionNumber) {
+  if (!pending_.is_unused()) pending_.Advance(command);
+  return {};
+}
+
 Status TransactionTable::Do(const AbortCommand& command, TransactionNumber) {
   return Change(command.subject, [&](KeptId& kept) -> Status {
     if (!kept.ongoing || kept.ongoing->number != command.number) {
@@ -314,6 +345,7 @@ Bytes TransactionTable::Encode() const {
   if (!restored_cluster_.IsZero()) version = kRestoredStateVersion;
   const quotas::OwnerList owners = quotas::OwnerList::Of(ids_);
   if (owners.NamesAnyUser()) version = kStateVersionWithOwners;
+  if (!pending_.is_unused()) version = kStateVersionWithCommits;
   writer(version), writer(ids_.size());
   for (const auto& [id, kept] : ids_) writer(id), writer(kept);
   if (version >= kStateVersionWithDeferred) {
@@ -322,6 +354,7 @@ Bytes TransactionTable::Encode() const {
   }
   if (version >= kRestoredStateVersion) writer(restored_cluster_);
   if (version >= kStateVersionWithOwners) writer(owners);
+  if (version >= kStateVersionWithCommits) writer(pending_);
   return Bytes(std::move(writer.out));
 }
 
@@ -329,11 +362,12 @@ Status TransactionTable::Restore(std::string_view state) {
   std::map<std::string, KeptId> ids;
   std::map<std::string, std::vector<Decided>> deferred;
   Uuid restored_cluster;
+  bucket::PendingCommits<CommitDecision> pending;
   if (!state.empty()) {
     fields::Reader reader(state);
     int64_t version = 0;
     reader(version);
-    if (version < kStateVersion || version > kStateVersionWithOwners) {
+    if (version < kStateVersion || version > kStateVersionWithCommits) {
       return Error{ErrorCode::kUnsupportedVersion,
                    "a checkpoint of transactions has format version " + std::to_string(version) +
                        ", which this program does not know; run the version that wrote it"};
@@ -344,7 +378,12 @@ Status TransactionTable::Restore(std::string_view state) {
     if (version >= kStateVersionWithOwners) {
       quotas::OwnerList owners;
       reader(owners);
-      if (!owners.NamesAnyUser() || !owners.AssignTo(ids)) reader.Fail();
+      const bool is_needed = owners.NamesAnyUser() || version > kStateVersionWithOwners;
+      if (!is_needed || !owners.AssignTo(ids)) reader.Fail();
+    }
+    if (version >= kStateVersionWithCommits) {
+      reader(pending);
+      if (pending.is_unused()) reader.Fail();
     }
     if (!reader.AtEnd()) {
       return Error{ErrorCode::kDataCorrupt,
@@ -356,6 +395,7 @@ Status TransactionTable::Restore(std::string_view state) {
   ids_.merge(ids);
   deferred_.merge(deferred);
   restored_cluster_ = restored_cluster;
+  pending_ = std::move(pending);
   for (const auto& [id, kept] : ids_) shares_.Add(kept.owner, SizeOf(id, kept));
   for (const auto& [id, decisions] : deferred_) shares_.Add({}, SizeOf(id, decisions));
   return {};

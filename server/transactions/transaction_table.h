@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/bucket/pending_commits.h"
 #include "server/quotas/user_shares.h"
 #include "server/transactions/records.h"
 
@@ -73,6 +74,17 @@ struct KeptId {
   friend bool operator==(const KeptId&, const KeptId&) = default;
 };
 
+/// What a coordinator knows of a commit.
+struct CommitDecision {
+  TransactionNumber number;
+  uint32_t id_checksum = 0;  // ids with the same one only make a restore abort more than it must
+  std::vector<GroupId> participants;
+
+  size_t bytes() const { return 32 + (4 * participants.size()); }
+  static void Fields(auto& m, auto& v) { v(m.number), v(m.id_checksum), v(m.participants); }
+  friend bool operator==(const CommitDecision&, const CommitDecision&) = default;
+};
+
 class TransactionTable {
  public:
   using Ids = std::map<std::string, KeptId, std::less<>>;
@@ -96,6 +108,9 @@ class TransactionTable {
                     const std::vector<GroupId>& participants) const;
   /// Deferred or not; nullptr if the transaction is ongoing, or has ended everywhere.
   const Decided* FindDecided(std::string_view transactional_id, TransactionNumber number) const;
+  const bucket::PendingCommits<CommitDecision>& pending() const { return pending_; }
+  /// What its markers say, but for the coordinator's epoch.
+  TransactionEnd EndOf(const Decided& decided) const;
   /// What the table takes in memory, about; a checkpoint takes less.
   size_t bytes() const { return shares_.total(); }
   /// The same by owner.
@@ -115,6 +130,8 @@ class TransactionTable {
   Status Do(const OwnedInitCommand& command, TransactionNumber place);
   Status Do(const AddCommand& command, TransactionNumber place);
   Status Do(const EndCommand& command, TransactionNumber place);
+  Status Do(const StampedEndCommand& command, TransactionNumber place);
+  Status Do(const bucket::AdvanceWatermark& command, TransactionNumber place);
   Status Do(const AbortCommand& command, TransactionNumber place);
   Status Do(const CompleteCommand& command, TransactionNumber place);
   Status Do(const ExpireCommand& command, TransactionNumber place);
@@ -129,6 +146,7 @@ class TransactionTable {
   Deferred deferred_;
   quotas::UserShares shares_;
   Uuid restored_cluster_;
+  bucket::PendingCommits<CommitDecision> pending_;
 };
 
 }  // namespace jangada::server::transactions

@@ -7,6 +7,7 @@
 // Errors of all calls, each with one sentence that says what to do and holds no secret:
 //   kPermissionDenied, kInvalidArgument   the bucket, region or credentials are wrong
 //   kUnavailable                          the bucket cannot be reached, fails or throttles
+//   kDiskFull                             it is full
 // After an error a Put or Delete may still have happened, or happen later.
 #pragma once
 

@@ -115,9 +115,9 @@ std::optional<RetryDecision> AsBucketSetting(const Refusal& refusal) {
                    "lifecycle rule that moved it");
   }
   if (refusal.status == 507 || refusal.Is({"QuotaExceeded", "XMinioAdminBucketQuotaExceeded"})) {
-    return give_up(ErrorCode::kUnavailable, " is full",
-                   "raise its quota or give it more space, which the cluster also needs before it "
-                   "can delete objects");
+    return give_up(ErrorCode::kDiskFull, " is full",
+                   "give it more space, or purge topics and run `jangada bucket erase`, which then "
+                   "deletes their chunks without an upload and leaves the other topics restorable");
   }
   const bool names_kms =
       error.code.starts_with("KMS.") || error.message.find("kms:") != std::string::npos;

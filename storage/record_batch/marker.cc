@@ -31,6 +31,11 @@ Bytes EncodeMarker(const Marker& marker) {
   std::string offsets;
   AppendVarint(&offsets, marker.first_offset);
   AppendVarint(&offsets, marker.stable_offset);
+  if (marker.stamp.is_set()) {
+    AppendUnsignedVarint(&offsets, marker.stamp.coordinator);
+    AppendUnsignedVarint(&offsets, marker.stamp.term);
+    AppendUnsignedVarint(&offsets, marker.stamp.index);
+  }
 
   Record record;
   record.timestamp_ms = marker.timestamp_ms;
@@ -67,13 +72,17 @@ std::optional<Marker> DecodeMarker(std::string_view batch) {
   if (key.Big<int16_t>() != kControlVersion || value.Big<int16_t>() != kControlVersion) {
     return std::nullopt;
   }
-  const Marker marker{.producer_id = header.producer_id,
-                      .epoch = header.producer_epoch,
-                      .commit = key.Big<int16_t>() == kCommit,
-                      .coordinator_epoch = value.Big<int32_t>(),
-                      .timestamp_ms = header.max_timestamp_ms,
-                      .first_offset = offsets.Varint(),
-                      .stable_offset = offsets.Varint()};
+  Marker marker{.producer_id = header.producer_id,
+                .epoch = header.producer_epoch,
+                .commit = key.Big<int16_t>() == kCommit,
+                .coordinator_epoch = value.Big<int32_t>(),
+                .timestamp_ms = header.max_timestamp_ms,
+                .first_offset = offsets.Varint(),
+                .stable_offset = offsets.Varint()};
+  if (offsets.remaining() > 0) {
+    marker.stamp = {offsets.UnsignedVarint(), offsets.UnsignedVarint(), offsets.UnsignedVarint()};
+    if (!marker.stamp.is_set()) return std::nullopt;
+  }
   if (!key.AtEnd() || !value.AtEnd() || !offsets.AtEnd()) return std::nullopt;
   return marker;
 }

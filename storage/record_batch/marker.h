@@ -3,6 +3,7 @@
 // Never changes silently: docs/storage-format.md. Plain functions; any thread.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -10,6 +11,18 @@
 #include "base/bytes.h"
 
 namespace jangada::storage {
+
+/// Names a commit in all logs of a cluster: the Raft group of its coordinator, and the place of the
+/// decision in that group's log. Only clusters with a bucket stamp their commits.
+struct CommitStamp {
+  uint64_t coordinator = 0;  // 0: the commit has no stamp
+  uint64_t term = 0;
+  uint64_t index = 0;
+
+  bool is_set() const { return coordinator != 0; }
+  static void Fields(auto& m, auto& v) { v(m.coordinator), v(m.term), v(m.index); }
+  friend auto operator<=>(const CommitStamp&, const CommitStamp&) = default;
+};
 
 struct Marker {
   int64_t producer_id = 0;
@@ -19,6 +32,7 @@ struct Marker {
   int64_t timestamp_ms = 0;
   int64_t first_offset = -1;  // of the transaction's records in this log; -1: it has none
   int64_t stable_offset = 0;  // every transaction that begins below it has ended with this marker
+  CommitStamp stamp = {};
   friend bool operator==(const Marker&, const Marker&) = default;
 };
 

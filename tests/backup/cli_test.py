@@ -94,7 +94,7 @@ class BackupCommandsTest(CliTest):
         self.assertGreater(cluster.metric("jangada_bucket_failures_total"), 0)
         self.assertGreaterEqual(cluster.metric("jangada_backup_age_seconds"), stalled["age_ms"] / 1000)
 
-    def test_verify_names_a_damaged_chunk_and_uploading_again_mends_it(self):
+    def test_verify_names_a_damaged_chunk_and_the_cluster_uploads_it_again(self):
         self.start("object_storage.chunk_age_ms=100")
         topic = self.topic(records=200)
         self.await_chunks()
@@ -104,15 +104,18 @@ class BackupCommandsTest(CliTest):
 
         chunk = max((size, key) for key, size in self.bucket.objects().items() if "/chunks/" in key)[1]
         self.bucket.flip_bit(chunk)
+        self.bucket.set_faults(held=True, only=["put"])  # so that it is not mended yet
         self.assertTrue(self.json("bucket verify", "--quick")[0]["sound"], "it reads no records")
         (fault,) = self.json("bucket verify", code=5)[0]["faults"]
         self.assertEqual((f"logs/{fault['key']}", fault["topic"], fault["partition"]), (chunk, topic, 0))
         self.bucket.delete(chunk)
         ran = self.cli.run("bucket", "verify", "--quick")
         self.assertEqual(ran.code, 5, ran)
-        self.assertIn("--upload-again", ran.err)
+        self.assertIn("uploads again", ran.err)
         self.assertRegex(ran.out, rf"{topic}/0 +{fault['base_offset']} +{fault['end_offset'] - 1} +{fault['key']}")
 
+        self.bucket.set_faults()
+        wait_until(lambda: self.cli.run("bucket", "verify").code == 0, PATIENCE_SECONDS, "a sound backup", 0.1)
         self.assertEqual(self.json("bucket take-over", "--upload-again"), [{"generation": 1}])
         wait_until(lambda: self.cli.run("bucket", "verify").code == 0, PATIENCE_SECONDS, "a sound backup", 0.1)
 
@@ -129,7 +132,7 @@ class BackupCommandsTest(CliTest):
         self.assertEqual(json.loads(self.plan.read_text()), plan)
         self.assertRegex(table, rf"(?m)^{topic} +2 +1 +30 ")
         self.assertRegex(table, r"(?m)^scratch/0 +1 +1 +\w")
-        for loss in ("The last seconds are lost", "get their offsets again", "may be torn"):
+        for loss in ("The last seconds are lost", "get their offsets again", "restored whole"):
             self.assertIn(loss, " ".join(table.split()))
 
         apply = ("cluster", "restore", "--apply", str(self.plan))

@@ -8,10 +8,11 @@ from confluent_kafka import KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from tests.backup.case import BucketCase, await_tiered, consume, listed_offset, produce, values
-from tests.backup.raw_kafka import EARLIEST_LOCAL, LATEST
+from tests.backup.raw_kafka import LATEST
 from tests.backup.stock_clients import Reader
 from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_upload, tiered
 from tests.fixture.local_cluster import wait_until
+from tests.lived_in.machine_faults import rot
 
 
 class LastCopyTest(BucketCase):
@@ -75,23 +76,115 @@ class LastCopyTest(BucketCase):
         await_backup(former.json, lambda status: status["state"] == "read-only", "the former owner to notice")
         self.assertEqual([key for key in set(self.bucket.objects()) - objects if "/000001/" not in key], [])
 
-    def test_records_stay_on_the_disk_while_the_bucket_lacks_their_chunk(self):
+    def start_with_chunks(self, *settings):
+        """Each of the three records of "events" has a chunk of its own."""
         cluster = self.start("object_storage.chunk_age_ms=200")
-        cluster.create("events", *tiered(3_600_000))
-        sent = values(3)
-        for value in sent:
+        cluster.create("events", *settings)
+        for value in (sent := values(3)):
             produce(cluster, "events", [value])
             await_chunks(cluster.json)
-        contents = self.bucket.read(lost := self.chunks(cluster, "events")[1])
-        self.bucket.delete(lost)
+        return cluster, sent
 
+    def test_records_stay_on_the_disk_until_their_lost_chunk_is_uploaded_again(self):
+        cluster, sent = self.start_with_chunks(*tiered(3_600_000))
+        self.bucket.delete(self.chunks(cluster, "events")[1])
         cluster.do("topic", "alter", "events", "--set", "local.retention.ms=100")
-        wait_until(lambda: listed_offset(cluster, "events", EARLIEST_LOCAL) > 0, PATIENCE, "a local trim", 0.1)
-        self.assertEqual(listed_offset(cluster, "events", EARLIEST_LOCAL), 1)
-        wait_until(lambda: "bucket verify" in cluster.run("status", check=False), PATIENCE, "a warning", 0.2)
-        self.assertEqual(consume(cluster, "events"), sent)
-        self.bucket.write(lost, contents)
         await_tiered(cluster, "events")
+        cluster.restart(1)  # which empties its caches
+        self.assertEqual(consume(cluster, "events"), sent)
+
+    def test_a_restored_partition_uploads_its_own_records_again_and_status_remembers_what_is_not_mended(self):
+        source, sent = self.start_with_chunks()
+        source.kill(1)
+        cluster = self.start("object_storage.chunk_age_ms=200", "object_storage.delete_delay_ms=2000")
+        cluster.plan()
+        cluster.apply("--force")
+        produce(cluster, "events", later := values(1))
+        await_chunks(cluster.json)
+        remote, *_, local = self.chunks(cluster, "events")
+        sound = self.bucket.read(remote)
+        for key in (remote, local):
+            self.bucket.flip_bit(key, at=500)
+
+        def faults():
+            verified = json.loads(cluster.attempt("bucket", "verify", "-o", "json").stdout)
+            return [one["base_offset"] for one in verified["faults"]]
+        wait_until(lambda: faults() == [0], PATIENCE, "the chunk of the local record to be mended", 0.2)
+        least = cluster.requests("deletes") + 30
+        wait_until(lambda: cluster.requests("deletes") > least, PATIENCE, "sweeps, which read no records", 0.2)
+        self.assertIn("bucket verify", cluster.run("status", check=False))
+        self.bucket.write(remote, sound)
+        wait_until(lambda: "bucket verify" not in cluster.run("status", check=False), PATIENCE, "no warning", 0.2)
+        await_upload(cluster.json)
+        cluster.kill(1)
+
+        restored = self.start()
+        restored.plan()
+        restored.apply("--rehearse")
+        self.assertEqual(consume(restored, "events"), sent + later)
+
+    def test_a_plan_names_the_partition_that_lacks_a_chunk(self):
+        cluster, _ = self.start_with_chunks()
+        lost = self.chunks(cluster, "events")[1]
+        cluster.kill(1)
+        self.bucket.delete(lost)
+        ((partition,),) = (topic["partitions"] for topic in self.start().plan()["topics"])
+        self.assertRegex(partition["missing"], "from offset 1: a chunk is missing")
+
+    def test_a_damaged_owner_object_is_written_again(self):
+        self.start_with_records("object_storage.delete_delay_ms=2000")
+        sound = self.bucket.read(owner := self.keys("owners")[0])
+        self.bucket.flip_bit(owner, at=3)
+        wait_until(lambda: self.bucket.read(owner) == sound, PATIENCE, "the owner object", 0.2)
+
+    def test_a_record_that_no_replica_has_is_repaired_from_a_chunk_or_a_tail(self):
+        cluster = self.start("object_storage.chunk_bytes=300000")
+        sent = {"chunked": ["rotting" * 20_000, *values(3, size=100_000)], "tailed": ["rotting" * 20_000, "sound"]}
+        for topic, lines in sent.items():
+            cluster.create(topic)
+            for line in lines:
+                produce(cluster, topic, [line])
+        wait_until(lambda: self.chunks(cluster, "chunked"), PATIENCE, "a chunk", 0.2)
+        await_upload(cluster.json)
+        cluster.stop()
+        rot(cluster.members[1], b"rotting")
+        cluster.start()
+        wait_until(lambda: cluster.attempt("node", "scrub").returncode == 0, PATIENCE, "a sound node", 0.2)
+        self.assertGreaterEqual(cluster.metric("jangada_store_repaired_entries_total"), 2)
+        self.bucket.set_faults(away=True)
+        self.assertEqual({topic: consume(cluster, topic) for topic in sent}, sent)
+
+    def test_in_a_full_bucket_an_erasure_makes_room_and_other_topics_stay_restorable(self):
+        cluster, sent = self.start_with_chunks()
+        cluster.create("bulk")
+        produce(cluster, "bulk", values(20))
+        await_chunks(cluster.json)
+        bulk = set(self.chunks(cluster, "bulk"))
+        self.bucket.set_faults(shares={"quota": 1}, only=["put"])
+        cluster.do("topic", "delete", "bulk", "--purge")
+        wait_until(lambda: "bucket erase" in cluster.run("status", check=False), PATIENCE, "the advice", 0.2)
+        wait_until(lambda: cluster.attempt("bucket", "erase", seconds=1) and not bulk & set(self.bucket.objects()),
+                   PATIENCE, "the chunks of the purged topic to go")
+        cluster.kill(1)
+        self.bucket.set_faults()
+
+        restored = self.start()
+        restored.plan()
+        restored.apply("--rehearse")
+        self.assertEqual(consume(restored, "events"), sent)
+
+    def test_a_node_without_a_bucket_hands_its_leads_over(self):
+        cluster = self.start("object_storage.chunk_age_ms=200", nodes=3)
+        cluster.create("events", *tiered(100))
+        produce(cluster, "events", sent := values(3))
+        await_tiered(cluster, "events")
+        cluster.stop(3)
+        cluster.settings = [one for one in cluster.settings if not one.startswith("object_storage.")]
+        cluster.start(3)
+        cluster.do("wait", "--caught-up")
+        cluster.do("partition", "transfer-leader", "events", 0, 3)
+        wait_until(lambda: cluster.leaders("events").get(0) in (1, 2), PATIENCE, "a leader with a bucket", 0.2)
+        self.assertEqual(consume(cluster, "events"), sent)
 
     def test_an_erasure_that_waits_reads_the_tails_less_and_less_often(self):
         cluster, _ = self.start_with_records("object_storage.interval_ms=500")  # time for a try in each round

@@ -12,6 +12,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/random.h"
+#include "server/backup/commit_ledger.h"
 #include "server/backup/tail.h"
 #include "server/bucket/block.h"
 #include "server/bucket/chunk.h"
@@ -28,7 +29,7 @@ namespace bucket = server::bucket;
 constexpr int64_t kDateMs = 1'700'000'000'000;
 constexpr const char* kKey = "key";
 
-enum Kind : uint8_t { kName, kEnvelope, kBlock, kFooter, kTail, kKinds };
+enum Kind : uint8_t { kName, kEnvelope, kBlock, kFooter, kTail, kCommits, kKinds };
 
 /// A key that is understood names the same thing when it is written again.
 void CheckKey(std::string_view key) {
@@ -91,6 +92,19 @@ void CheckTail(Input input) {
   CHECK_LE(visited, pieces.size());
 }
 
+/// A commit that is kept stays so if the bucket holds more of each log.
+void CheckCommits(std::string_view block) {
+  const auto commits = backup::DecodeCommits(block, {kKey, {0, std::ssize(block)}, Crc32c(block)});
+  if (!commits.ok()) return;
+  backup::CommitLedger ledger;
+  ledger.Add(*commits, {});
+  const auto judge = [&ledger](int64_t end) {
+    return ledger.Judge([end](GroupId) { return backup::LogEnd{end, end}; });
+  };
+  const backup::CommitFates later = judge(100);
+  for (const auto& [stamp, fate] : judge(5)) CHECK(fate.is_dropped || !later.at(stamp).is_dropped);
+}
+
 // ---- seeds ----
 
 raft::Entry BatchAt(int64_t offset) {
@@ -124,6 +138,20 @@ void AddFooters(std::vector<std::string>* seeds) {
   }
 }
 
+std::string SomeCommits() {
+  backup::CommitsMessage commits;
+  for (const uint64_t group : {1U, 2U}) {
+    backup::CommitsMessage::Log* log = commits.add_logs();
+    log->set_group(group);
+    backup::CommitsMessage::Commit* commit = log->add_commits();
+    backup::WriteStamp({1, 2, 3}, commit->mutable_stamp());
+    commit->add_participants(2);
+    commit->set_marker_offset(7);
+    commit->add_offsets()->set_input(2);
+  }
+  return commits.SerializeAsString();
+}
+
 std::string SomeTail() {
   const std::string block = SomeBlock();
   backup::TailDirectory directory;
@@ -143,9 +171,11 @@ void Run(std::string_view bytes) {
   if (kind == kTail) return CheckTail(input);
   const std::string_view rest = input.Rest();
   if (kind == kName) return CheckKey(rest);
+  if (kind == kCommits) return CheckCommits(rest);
   if (kind == kBlock) return CheckBlock(Bytes::Copy(rest));
   if (const auto contents = bucket::Unseal(rest, kKey); contents.ok()) {
-    CHECK(bucket::Seal(*contents).view() == rest);
+    CHECK(bucket::Seal(*contents).view() == rest ||
+          bucket::Seal(*contents, bucket::Format::kWithCommits).view() == rest);
   }
 }
 
@@ -158,7 +188,8 @@ std::vector<std::string> Seeds() {
       Seed(kName, bucket::ChunkKey(bucket::PartitionFolder(id, id, 5), {1, 2, 3, kDateMs})),
       Seed(kEnvelope, bucket::Seal("contents").view()),
       Seed(kBlock, SomeBlock()),
-      Seed(kTail, SomeTail())};
+      Seed(kTail, SomeTail()),
+      Seed(kCommits, SomeCommits())};
   AddFooters(&seeds);
   return seeds;
 }

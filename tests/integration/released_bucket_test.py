@@ -87,6 +87,7 @@ class ReleasedBucketTest(FingerprintTest):
         self.start(nodes=1)
         plan = self.cluster.plan()
         self.assertEqual([one for topic in plan["topics"] for one in topic["partitions"] if one["missing"]], [])
+        self.assertRegex(" ".join(plan["tears"]), "earlier release.*may be torn")
         self.assertFalse(self.cluster.apply()["rehearsal"])
         self.assertEqual(self.fingerprint(), self.expected)
         self.check_after_an_erasure_and_a_crash()

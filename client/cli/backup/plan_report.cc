@@ -61,12 +61,13 @@ std::string TopicTable(const v1::RestorePlan& plan, bool color) {
 }
 
 std::string MissingTable(const v1::RestorePlan& plan, bool color) {
-  Table table({"PARTITION", "FIRST", "NEXT", "MISSING"});
+  Table table({"PARTITION", "FIRST", "NEXT", "COMPLETE UNTIL", "MISSING"});
   for (const v1::RestorePlan::Topic& topic : plan.topics()) {
     for (const v1::RestorePlan::Partition& partition : topic.partitions()) {
       if (partition.missing().empty()) continue;
       table.Add({topic.name() + "/" + std::to_string(partition.partition()),
                  partition.log_start_offset(), partition.end_offset(),
+                 partition.complete_ms() > 0 ? TimeText(partition.complete_ms()) : "",
                  Table::Cell(partition.missing(), Tone::kBad)});
     }
   }
@@ -74,17 +75,46 @@ std::string MissingTable(const v1::RestorePlan& plan, bool color) {
   return "\nThese partitions lack more than their last seconds:\n\n" + table.ToString(color);
 }
 
-std::string Losses(const v1::RestorePlan& plan) {
-  std::string text = PlanParagraph(
-      std::string(plan.goes_back() ? "All that came later is lost" : "The last seconds are lost") +
-      ": records that were acknowledged after " + DateText(plan.complete_ms()) +
-      " may be missing, and new records get their offsets again. A transaction over several "
-      "partitions may be torn: committed in some, and aborted or missing in others.");
-  if (plan.groups() > 0 || plan.queues() > 0) {
-    text += PlanParagraph("Groups and queues may repeat the work that they did after " +
-                          DateText(plan.repeats_from_ms()) + ".");
+std::string Transactions(const v1::RestorePlan& plan) {
+  std::string text;
+  if (plan.aborted_transactions() > 0) {
+    text = "The restore aborts " + Counted(plan.aborted_transactions(), "committed transaction") +
+           " of which the bucket lacks a part or the input. ";
   }
+  text += plan.tears().empty()
+              ? "Each transaction is restored whole, with its offsets, or not at all."
+              : "Some transactions may be torn: committed in some partitions, and "
+                "aborted or missing in others.";
+  text = PlanParagraph(text);
+  for (const std::string& tear : plan.tears()) text += PlanParagraph("Warning: " + tear);
   return text;
+}
+
+std::string Repeats(const v1::RestorePlan& plan, bool color) {
+  if (plan.groups() == 0 && plan.queues() == 0 && plan.repeats().empty()) return "";
+  std::string text = PlanParagraph("Groups and queues may repeat the work that they did after " +
+                                   DateText(plan.repeats_from_ms()) + ".");
+  Table table({"KIND", "NAME", "REPEATS FROM", "CAUSE"});
+  for (const v1::RestorePlan::Repeat& repeat : plan.repeats()) {
+    table.Add({repeat.kind(), repeat.name(), DateText(repeat.from_ms()), repeat.cause()});
+  }
+  if (table.rows() > 0) text += "\nThese repeat more than seconds:\n\n" + table.ToString(color);
+  if (plan.earlier_positions_ms() == 0) return text;
+  return text +
+         PlanParagraph(
+             "Groups and queues do not go back for partitions and transactions that are more "
+             "than a minute behind, so they skip work whose results are missing there. To "
+             "have all of them repeat their work from " +
+             DateText(plan.earlier_positions_ms()) + " on, make the plan with --positions @" +
+             std::to_string(plan.earlier_positions_ms()));
+}
+
+std::string Losses(const v1::RestorePlan& plan, bool color) {
+  return PlanParagraph(std::string(plan.goes_back() ? "All that came later is lost"
+                                                    : "The last seconds are lost") +
+                       ": records that were acknowledged after " + DateText(plan.complete_ms()) +
+                       " may be missing, and new records get their offsets again.") +
+         Transactions(plan) + Repeats(plan, color);
 }
 
 std::string NextStep(const v1::RestorePlan& plan, const std::string& saved_as) {
@@ -109,7 +139,7 @@ std::string NextStep(const v1::RestorePlan& plan, const std::string& saved_as) {
 std::string RestorePlanText(const v1::RestorePlan& plan, const std::string& saved_as, bool color) {
   std::string text = Heading(plan) + TopicTable(plan, color) + MissingTable(plan, color);
   for (const std::string& warning : plan.warnings()) text += PlanParagraph("Warning: " + warning);
-  return text + Losses(plan) + NextStep(plan, saved_as);
+  return text + Losses(plan, color) + NextStep(plan, saved_as);
 }
 
 }  // namespace jangada::client

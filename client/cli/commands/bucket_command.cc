@@ -79,17 +79,15 @@ Result<v1::Verification> AwaitVerification(const Context& context, const std::st
   return Error{ErrorCode::kInternal, "stopped waiting; the node goes on verifying"};
 }
 
-/// Only the owner is told to upload again: any other cluster would take the backup from it.
 Error DamagedBackup(const BackupCalls& calls) {
   const Result<v1::DescribeBackupResponse> backup = calls.Describe();
   const bool owns = backup.ok() && backup->state() == v1::DescribeBackupResponse::RUNNING;
   return {ErrorCode::kFailedPrecondition,
-          std::string("the backup is damaged; put those objects back from a copy, or ") +
-              (owns ? "upload again what the nodes still hold: `jangada bucket take-over "
-                      "--upload-again`. That leaves out "
-                      "partitions with records that only the bucket holds: `jangada topic trim` "
-                      "gives those up"
-                    : "have the cluster that owns it upload them again")};
+          owns ? "the backup is damaged. The cluster now uploads again what its disks still hold, "
+                 "once its upgrade is finalized; verify again in a minute. Put other objects back "
+                 "from a copy, or give their records up with `jangada topic trim`"
+               : "the backup is damaged; put those objects back from a copy, or verify it at the "
+                 "cluster that owns it, which then uploads them again"};
 }
 
 Status VerifyBucket(const Context& context, bool quick) {
@@ -126,8 +124,8 @@ Command BucketVerifyRow() {
       .more =
           "One node downloads every object that a restore of the newest moment needs, and "
           "checks its checksums. Each missing or damaged object is listed with its "
-          "partition and offsets. Exits with 5 if there are faults, and with 4 if the check "
-          "could not be completed.",
+          "partition and offsets, and the cluster uploads again what it still has. Exits with 5 if "
+          "there are faults, and with 4 if the check could not be completed.",
       .options = {{.names = "--quick",
                    .target = quick.get(),
                    .help = "Only check that each object exists with its size; read no records"}},
@@ -159,7 +157,8 @@ Command BucketEraseRow() {
               "Purged, trimmed, expired and compacted records leave the bucket by themselves "
               "within object_storage.erase_within_hours; this does it now, and waits. Afterwards "
               "`jangada cluster restore --until` cannot go back to an earlier moment. It deletes "
-              "no record that can still be read, and no topic in the trash. A bucket with "
+              "no record that can still be read, and no topic in the trash. In a full bucket it "
+              "first deletes the chunks of purged topics, which needs no upload. A bucket with "
               "versioning keeps what is deleted. Asks first on a terminal; --yes answers "
               "beforehand. `jangada node erase` does the same for the nodes' disks.",
           .examples = {{"After a topic with personal data was purged", "jangada bucket erase"}},
@@ -208,7 +207,7 @@ Command BucketTakeOverRow() {
                    .help = "Upload again all that the nodes hold: the bucket is another one, or "
                            "has lost objects"}},
       .examples = {{"Keep the cluster of a rehearsal", "jangada bucket take-over"},
-                   {"After `jangada bucket verify` has found faults",
+                   {"After object_storage.url was changed to an empty bucket",
                     "jangada bucket take-over --upload-again"}},
       .json = R"({"generation": "integer"})",
       .also = {"takeover", "own", "promote", "adopt"},

@@ -18,6 +18,7 @@ namespace {
 struct RestoreOptions {
   std::string backup_id;
   std::string until;
+  std::string positions;
   std::string save;
   std::string apply;
   bool rehearse = false;
@@ -26,13 +27,13 @@ struct RestoreOptions {
   bool skip_damaged = false;
 };
 
-Result<int64_t> ParseMoment(const std::string& text) {
+Result<int64_t> ParseMoment(const std::string& option, const std::string& text) {
   const Result<StartPosition> position = ParseStartPosition(text);
   if (!position.ok() && text.starts_with('@')) return position.error();  // it names the right unit
   if (position.ok() && position->kind == StartPosition::Kind::kTime && position->time_ms > 0) {
     return position->time_ms;
   }
-  return Invalid("--until '" + text +
+  return Invalid(option + " '" + text +
                  "' is no moment; use a time such as 2026-11-22T04:00:00Z, an age such as 15m, or "
                  "@milliseconds");
 }
@@ -46,8 +47,12 @@ Status PlanRestore(const Context& context, const RestoreOptions& options) {
   v1::PlanRestoreRequest request;
   request.set_backup_id(Trimmed(options.backup_id));
   if (!options.until.empty()) {
-    TRY_ASSIGN(const int64_t until_ms, ParseMoment(options.until));
+    TRY_ASSIGN(const int64_t until_ms, ParseMoment("--until", options.until));
     request.set_until_ms(until_ms);
+  }
+  if (!options.positions.empty()) {
+    TRY_ASSIGN(const int64_t positions_ms, ParseMoment("--positions", options.positions));
+    request.set_positions_ms(positions_ms);
   }
   TRY_ASSIGN(const v1::RestorePlan plan, WhileShowing(context, "reading the backup", [&] {
                return BackupCallsOf(context).PlanRestore(request);
@@ -78,10 +83,11 @@ std::string RestoredSentence(int32_t partitions, bool is_rehearsal) {
 }
 
 Status ApplyRestore(const Context& context, const RestoreOptions& options) {
-  if (!options.backup_id.empty() || !options.until.empty() || !options.save.empty()) {
+  if (!options.backup_id.empty() || !options.until.empty() || !options.positions.empty() ||
+      !options.save.empty()) {
     return Invalid(
-        "--apply does what the plan says: give --backup, --until and --save when you create the "
-        "plan");
+        "--apply does what the plan says: give --backup, --until, --positions and --save when you "
+        "create the plan");
   }
   if (options.rehearse && options.take_over) {
     return Invalid("a rehearsal takes nothing over: give --rehearse or --take-over");
@@ -91,6 +97,7 @@ Status ApplyRestore(const Context& context, const RestoreOptions& options) {
   *request.mutable_plan() = plan;
   request.mutable_plan()->clear_topics();  // the node reads them from the bucket
   request.mutable_plan()->clear_warnings();
+  request.mutable_plan()->clear_repeats();
   request.set_rehearse(options.rehearse || (plan.goes_back() && !options.take_over));
   request.set_force(options.force);
   request.set_skip_damaged(options.skip_damaged);
@@ -130,6 +137,14 @@ std::vector<Option> OptionsOfRestore(RestoreOptions& options) {
                "age such as 15m, or @milliseconds",
        .default_text = "the newest",
        .refuses_empty = true},
+      {.names = "--positions",
+       .value = "TIME",
+       .target = &options.positions,
+       .help =
+           "Have groups and queues repeat their work from this earlier time on; the plan offers "
+           "one if a partition is far behind",
+       .default_text = "seconds before the end",
+       .refuses_empty = true},
       {.names = "--save",
        .value = "FILE",
        .target = &options.save,
@@ -155,8 +170,8 @@ std::vector<Option> OptionsOfRestore(RestoreOptions& options) {
        .help = "Take over also if the owner wrote within the last minute"},
       {.names = "--skip-damaged",
        .target = &options.skip_damaged,
-       .help =
-           "Give up records that cannot be read from the bucket; otherwise their partition waits"}};
+       .help = "Give up records that cannot be read from the bucket, which may tear transactions; "
+               "otherwise their partition waits"}};
 }
 
 constexpr const char* kRestoreShape = R"({
@@ -167,9 +182,11 @@ constexpr const char* kRestoreShape = R"({
               "former_replication_factor": "integer", "compacted": "boolean", "in_trash": "boolean",
               "bytes": "integer",
               "partitions": [{"partition": "integer", "log_start_offset": "integer", "end_offset": "integer",
-                              "complete_ms": "integer", "missing": "string"}]}],
+                              "complete_ms": "integer", "missing": "string", "may_tear": "boolean"}]}],
   "groups": "integer", "queues": "integer", "users": "integer", "acls": "integer", "quotas": "integer",
-  "warnings": ["string"], "rehearsal?": "boolean"
+  "warnings": ["string"], "aborted_transactions": "integer", "tears": ["string"],
+  "repeats": [{"kind": "string", "name": "string", "from_ms": "integer", "cause": "string"}],
+  "earlier_positions_ms": "integer", "rehearsal?": "boolean"
 })";
 
 }  // namespace
@@ -184,11 +201,11 @@ Command RestoreRow() {
           "nodes, and must have no topics. Without --apply nothing is changed: the plan says what "
           "comes back and what is missing. A restore brings back all topics, with their offsets, "
           "and groups, queues, users, ACLs and quotas; editing the plan's list of topics changes "
-          "nothing. The last seconds are lost, their offsets are used again, and a transaction "
-          "over several partitions may be torn. --apply gives up waiting when a node's problem "
-          "holds the restore up for a minute, or when no further partition serves within "
-          "--timeout. It asks on a terminal before it takes the backup over; --yes answers "
-          "beforehand.",
+          "nothing. The last seconds are lost, and their offsets are used again. Each transaction "
+          "is restored whole or not at all; the plan names any exception. --apply gives up waiting "
+          "when a node's problem holds the restore up for a minute, or when no further partition "
+          "serves within --timeout. It asks on a terminal before it takes the backup over; --yes "
+          "answers beforehand.",
       .options = OptionsOfRestore(*options),
       .examples = {{"What would come back?", "jangada cluster restore --save plan.json"},
                    {"Restore it", "jangada cluster restore --apply plan.json"},

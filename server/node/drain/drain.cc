@@ -37,8 +37,27 @@ void Drain::HandOver(bool try_now, Callback<size_t> done) {
   const int64_t now_us = context_.executor.NowUs();
   std::vector<NodeId> unfit = services->liveness().LiveNodes(now_us);
   std::erase_if(unfit, [&](NodeId node) { return services->liveness().MayLead(node, now_us); });
+  HandOver(try_now, std::move(unfit), std::move(done));
+}
 
-  Replica& controller = services->replica();
+void Drain::HandOverWithoutBucket() {
+  ControllerServices* const services = context_.controller_services();
+  const ClusterMetadataPtr metadata = context_.broker.metadata();
+  if (drained_ || services == nullptr || context_.replicas.has_bucket() || !metadata->backup)
+    return;
+  const Liveness& liveness = services->liveness();
+  std::vector<NodeId> unfit;
+  for (const auto& [id, node] : metadata->nodes) {
+    const bool is_fit =
+        liveness.HasBucket(id).value_or(false) && liveness.MayLead(id, context_.executor.NowUs());
+    if (!is_fit) unfit.push_back(id);
+  }
+  if (unfit.size() == metadata->nodes.size()) return;
+  HandOver(/*try_now=*/true, std::move(unfit), [](size_t) {});
+}
+
+void Drain::HandOver(bool try_now, std::vector<NodeId> unfit, Callback<size_t> done) {
+  Replica& controller = context_.controller_services()->replica();
   const std::optional<NodeId> to = Successor(controller.status(), unfit);
   // Refused (another transfer is under way): the next try follows.
   if (to && try_now) (void)controller.TransferLeadership(*to);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <vector>
 
 #include "server/broker/broker.h"
 #include "server/broker/maintenance.h"
@@ -31,6 +32,10 @@ class Drain {
 
   /// A node that stops stays drained.
   void Set(bool drained);
+  /// A leader without a bucket uploads nothing, and cannot serve tiered records. So such a node
+  /// hands its groups to nodes that have one, if the cluster has a backup. Call it about once a
+  /// second.
+  void HandOverWithoutBucket();
   /// May the node stop now?
   void Check(Callback<Result<StopVerdict>> done);
   /// Drains for good. `done` once the other nodes can go on alone, as far as waiting helps, or
@@ -40,6 +45,7 @@ class Drain {
  private:
   /// `done` gets the number of groups that are still led here though another node could.
   void HandOver(bool try_now, Callback<size_t> done);
+  void HandOver(bool try_now, std::vector<NodeId> unfit, Callback<size_t> done);
   void KeepHandingOver();
   void AwaitHandOver(int64_t deadline_us, Callback<> done);
   void RunCheck(int64_t patience_us, int64_t limit_us, Callback<StopVerdict> done);

@@ -103,7 +103,7 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
     return broker_->transactions().router().AnswerPeer(call, std::move(reply));
   }
   if (LocalQueues::IsCall(call)) return broker_->queues().AnswerPeer(call, std::move(reply));
-  if (LocalBackup::IsCall(call)) return backup_->AnswerPeer(std::move(reply));
+  if (LocalBackup::IsCall(call)) return backup_->AnswerPeer(call, std::move(reply));
   if (peer_calls::IsOne(call)) return broker_->AnswerPeer(call, std::move(reply));
   replicas_->controller_host().shard().Post(
       [this, from, call = std::move(call), reply = std::move(reply)]() mutable {

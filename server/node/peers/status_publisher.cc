@@ -134,7 +134,8 @@ NodeCondition StatusPublisher::Condition() const {
                           .feature_level = kNewestFeatureLevel,
                           .date_ms = context_.executor.WallNowMs(),
                           .disk_stalled_ms = StalledMs(usage),
-                          .commit = std::string(context_.commit)};
+                          .commit = std::string(context_.commit),
+                          .has_bucket = context_.has_bucket};
   for (const GroupId group : repairing_) {
     if (condition.repairing.size() == kMaxRepairingTold) break;
     condition.repairing.push_back(group);

@@ -36,6 +36,7 @@ class StatusPublisher {
     int64_t disk_stall_ms;                          // raft.disk_stall_ms
     const RollbackGuard* rollback_guard = nullptr;  // null: no generation is told
     std::string_view commit = {};                   // of the program
+    bool has_bucket = false;
   };
 
   /// `on_round` runs once a second and after each change of who can be heard.

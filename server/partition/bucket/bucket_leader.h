@@ -10,7 +10,10 @@ namespace jangada::server {
 
 struct BucketLeader {
   explicit BucketLeader(const PartitionCore& core)
-      : term(core.replica().status().term), uploader(core), tails(core, uploader), trimmer(core) {}
+      : term(core.replica().status().term),
+        uploader(core),
+        tails(core, uploader),
+        trimmer(core, uploader) {}
 
   const raft::Term term;
   Uploader uploader;

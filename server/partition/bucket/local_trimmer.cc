@@ -24,7 +24,8 @@ void LocalTrimmer::OnRound() {
   const bucket::ChunkIndex& index = state.chunks().index();
   if (trimming_.is_set() || !config.tiers || config.compacts || !config.uploads) return;
   if (index.extents.empty() || index.end_offset <= state.local_start_offset()) return;
-  if (state.ChunksHoldCleanedRecords()) return;  // they are about to be written again
+  // They are about to be written again.
+  if (state.ChunksHoldCleanedRecords() || uploader_.is_repairing()) return;
   // These chunks are about to be forgotten: the bucket may not have them.
   if (!state.has_remote_records() &&
       index.extents.back().id.generation < core_.options().bucket->backup()->first_generation) {
@@ -49,7 +50,6 @@ void LocalTrimmer::OnRound() {
         FindFirstKeptChunk(core_, policy, core_.state().local_start_offset(), trim.rows,
                            [&trim, next](const KeptChunk& kept) {
                              trim.wanted_offset = kept.offset;
-
                              next();
                            });
       })
@@ -72,6 +72,9 @@ void LocalTrimmer::VerifyChunks(Trim& trim, const Next& next) {
   if (trim.verified_offset >= trim.wanted_offset || trim.chunks++ == kMostChunksOfTrim)
     return next();
   using Found = std::optional<bucket::Extent>;
+  const bucket::IndexVersion version(core_.options().bucket->backup()->generation,
+                                     core_.replica().status().term,
+                                     core_.state().chunks().serial() - 1);
   Steps<Found>()
       .While(lifetime_.watch())
       .Then([this, &trim](Found& chunk, const Next& found) {
@@ -80,7 +83,10 @@ void LocalTrimmer::VerifyChunks(Trim& trim, const Next& next) {
       .Then([this](const Found& chunk, const Next& verified) {
         chunk ? TieredLog(core_).Verify(*chunk, verified) : verified();
       })
-      .RunAndAnswer([this, &trim, next](const Result<Found>& verified) {
+      .RunAndAnswer([this, &trim, version, next](const Result<Found>& verified) {
+        if (!verified.ok() && verified.error().code == ErrorCode::kDataCorrupt) {
+          uploader_.OnChunkLost(trim.verified_offset, version);
+        }
         const Found chunk = verified.ok() ? *verified : std::nullopt;
         if (!chunk) return next();
         trim.verified_offset = chunk->end_offset;

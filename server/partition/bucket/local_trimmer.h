@@ -1,6 +1,6 @@
 // LocalTrimmer: the leader's decision that uploaded records of a tiered topic leave the disks, by
 // local.retention.ms and local.retention.bytes. Whole chunks go, and each only after the bucket
-// has just served its footer. On the partition's shard.
+// has just served its footer. One that it lacks is uploaded again. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 
 #include "base/busy_mark.h"
 #include "base/steps.h"
+#include "server/partition/bucket/uploader.h"
 #include "server/partition/partition_core.h"
 
 namespace jangada::server {
@@ -15,7 +16,7 @@ namespace jangada::server {
 class LocalTrimmer {
  public:
   /// It exists while its replica is the ready leader on a node with a bucket.
-  explicit LocalTrimmer(const PartitionCore& core) : core_(core) {}
+  LocalTrimmer(const PartitionCore& core, Uploader& uploader) : core_(core), uploader_(uploader) {}
 
   /// The bucket has just confirmed that the cluster owns the backup.
   void OnRound();
@@ -32,6 +33,7 @@ class LocalTrimmer {
   void VerifyChunks(Trim& trim, const Next& next);
 
   const PartitionCore& core_;
+  Uploader& uploader_;
   const Lifetime lifetime_;
   BusyMark trimming_;
 };

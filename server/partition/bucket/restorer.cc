@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -34,6 +35,16 @@ Result<queues::QueueStates> PartitionBackup::DecodeQueues() const {
                "the state of a partition's queues in the backup cannot be decoded"};
 }
 
+std::optional<int64_t> PartitionBackup::FirstDroppedInChunks() const {
+  if (dropped.empty()) return std::nullopt;
+  const int64_t first = std::max(
+      log_start_offset,
+      std::ranges::min(dropped, {}, &storage::AbortedTransaction::first_offset).first_offset);
+  const std::vector<bucket::Extent>& extents = chunks.index().extents;
+  if (extents.empty() || first >= extents.back().end_offset) return std::nullopt;
+  return first;
+}
+
 Restorer::~Restorer() {
   if (done_) End(Error{ErrorCode::kNotLeader, "the partition's leader has changed"});
 }
@@ -48,6 +59,7 @@ void Restorer::Begin(std::shared_ptr<const PartitionBackup> backup, Callback<Sta
   CHECK(!is_busy());
   backup_ = std::move(backup);
   state_ = core_.options().bucket->backup();
+  kept_ = backup_->chunks;
   done_ = std::move(done);
   queued_.clear();
   queued_to_ = replica_.next_offset();
@@ -63,11 +75,8 @@ void Restorer::End(const Status& status) {
 /// Kafka's clients cannot get past a last batch that has no record: some deliver the records before
 /// it again and again. So the last offset that readers can reach holds a marker of no transaction.
 void Restorer::QueueHoleTo(int64_t offset) {
-  const int64_t readable_from = core_.options().restores_locally
-                                    ? backup_->log_start_offset
-                                    : backup_->chunks.index().end_offset;
   const bool ends_log =
-      offset == backup_->end_offset && offset > std::max(queued_to_, readable_from);
+      offset == backup_->end_offset && offset > std::max(queued_to_, LocalStart());
   const int64_t empty_to = ends_log ? offset - 1 : offset;
   while (queued_to_ < empty_to) {
     const auto count = static_cast<int32_t>(
@@ -117,13 +126,39 @@ void Restorer::AppendQueued(const Next& next) {
 
 bool Restorer::MustDownload(const PartitionBackup& backup) const {
   const bucket::ChunkIndex& index = backup.chunks.index();
-  return core_.options().restores_locally && !index.extents.empty() &&
-         replica_.next_offset() < index.end_offset;
+  return !index.extents.empty() && replica_.next_offset() < index.end_offset &&
+         (core_.options().restores_locally || backup.FirstDroppedInChunks());
 }
 
 void Restorer::Download(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done) {
   Begin(std::move(backup), std::move(done));
-  DownloadNext();
+  Steps()
+      .While(lifetime_.watch())
+      .Then(std::bind_front(&Restorer::FindKeptChunks, this))
+      .Run([this](const Status& status) {
+        if (!status.ok()) return End(status);
+        if (!core_.options().restores_locally) QueueHoleTo(LocalStart());
+        DownloadNext();
+      });
+}
+
+/// A chunk calls dropped records committed. So it must leave the index, or they would return with
+/// tiering or with the next restore. The leader uploads the rest again.
+void Restorer::FindKeptChunks(const Next& next) {
+  const std::optional<int64_t> first_dropped = backup_->FirstDroppedInChunks();
+  if (!first_dropped) return next();
+  auto on_found = [this, next](Result<bucket::IndexCut> cut) {
+    if (!cut.ok()) return next(cut.error());
+    if (!cut->damage.ok() && !restore().skips_damaged) return next(cut->damage);
+    kept_.Truncate(std::move(cut->kept), cut->first_removed, backup_->log_start_offset);
+    next();
+  };
+  core_.options().bucket->reader().FindCut(Remote(), *first_dropped, core_.executor(),
+                                           lifetime_.Guard(std::move(on_found)));
+}
+
+int64_t Restorer::LocalStart() const {
+  return core_.options().restores_locally ? backup_->log_start_offset : kept_.index().end_offset;
 }
 
 bucket::RemoteLogPtr Restorer::Remote() const {
@@ -146,6 +181,9 @@ void Restorer::ReadChunk(const Next& next) {
     if (!read.ok()) return QueueChunk(read.error(), 0, next);
     const int64_t end_offset = read->entries.empty() ? backup_->chunks.index().end_offset
                                                      : bucket::EndOf(read->entries.back());
+    std::ranges::copy_if(backup_->dropped, std::back_inserter(read->aborted), [&](const auto& one) {
+      return one.first_offset < end_offset && one.marker_offset >= queued_to_;
+    });
     RunAside(
         core_.options().workers, CallerKeyOf("restore"), core_.executor(),
         [records = *std::move(read)] { return CommittedBatches(records); },
@@ -195,11 +233,24 @@ void Restorer::Replay(std::shared_ptr<const PartitionBackup> backup,
   for (const raft::Entry& batch : batches) {
     if (bucket::EndOf(batch) <= start || bucket::EndOf(batch) > backup_->end_offset) continue;
     if (batch.base_offset > std::max(start, queued_to_) && !restore().skips_damaged) break;
-    QueueBatch(batch);
+    QueueBatch(AbortedIfDropped(batch));
   }
   Steps()
       .Then(std::bind_front(&Restorer::AppendQueued, this))
       .Run(std::bind_front(&Restorer::End, this));
+}
+
+raft::Entry Restorer::AbortedIfDropped(raft::Entry batch) const {
+  if (!std::ranges::binary_search(backup_->dropped, batch.base_offset, {},
+                                  &storage::AbortedTransaction::marker_offset)) {
+    return batch;
+  }
+  if (std::optional<storage::Marker> marker = storage::DecodeMarker(batch.payload.view())) {
+    marker->commit = false;
+    marker->stamp = {};
+    batch.payload = storage::EncodeMarker(*marker);
+  }
+  return batch;
 }
 
 // ---- the end ----
@@ -210,9 +261,13 @@ void Restorer::Finish(std::shared_ptr<const PartitionBackup> backup, Callback<St
   if (reached < backup_->end_offset && !backup_->ends_with_hole && !restore().skips_damaged) {
     return End(Error{ErrorCode::kDataCorrupt, "a tail in the bucket is missing or damaged"});
   }
-  QueueHoleTo(backup_->end_offset);
   Steps()
       .While(lifetime_.watch())
+      .Then(std::bind_front(&Restorer::FindKeptChunks, this))
+      .Then([this](const Next& next) {
+        QueueHoleTo(backup_->end_offset);
+        next();
+      })
       .Then(std::bind_front(&Restorer::AppendQueued, this))
       .Then(std::bind_front(&Restorer::AbortOpenTransactions, this))
       .Then(std::bind_front(&Restorer::RepeatCleaning, this))
@@ -261,7 +316,7 @@ void Restorer::ProposeEnd() {
   // A chunk that was given up must leave the backup, so the downloaded log is uploaded again.
   const bool keeps_chunks = !core_.options().restores_locally || !restore().skips_damaged;
   const bucket::BucketState chunks =
-      keeps_chunks ? backup_->chunks : bucket::BucketState::Unused(backup_->log_start_offset);
+      keeps_chunks ? kept_ : bucket::BucketState::Unused(backup_->log_start_offset);
   const bucket::BucketCommand end{.kind = bucket::BucketCommand::Kind::kEndRestore,
                                   .offset = backup_->log_start_offset,
                                   .chunks = chunks.Encode(),

@@ -1,12 +1,13 @@
 // Restorer: fills the log of a restored partition, before its leader serves. Batches without
 // records stand in for the records that stay in the bucket, so all offsets are the former ones. The
-// rest is appended as any records are. It keeps nothing but the log, so a new leader just goes on.
-// On the partition's shard; one call at a time.
+// rest is appended as any records are, and commits that the restore drops become aborts. It keeps
+// nothing but the log, so a new leader just goes on. On the partition's shard; one call at a time.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,11 @@ struct PartitionBackup {
   int64_t clean_point = 0;        // within its chunks
   std::string queue_states = {};  // encoded; empty: it had no queue
   bool ends_with_hole = false;    // the records behind its chunks were not to be uploaded
+  /// Committed transactions that the restore aborts, in the order of their markers.
+  std::vector<storage::AbortedTransaction> dropped = {};
 
+  /// The first of their records that a chunk holds; nullopt: chunks hold none.
+  std::optional<int64_t> FirstDroppedInChunks() const;
   /// kDataCorrupt.
   Result<queues::QueueStates> DecodeQueues() const;
 };
@@ -42,7 +47,8 @@ class Restorer {
 
   /// Whether the partition needs Download first.
   bool MustDownload(const PartitionBackup& backup) const;
-  /// Appends the records of the chunks: compaction needs them on the disks.
+  /// Appends the committed records of chunks: of all if compaction needs them on the disks, else of
+  /// those from the first dropped record on.
   void Download(std::shared_ptr<const PartitionBackup> backup, Callback<Status> done);
   /// Appends those batches of a tail that follow the log's end.
   void Replay(std::shared_ptr<const PartitionBackup> backup,
@@ -62,11 +68,15 @@ class Restorer {
   void QueueHoleTo(int64_t offset);
   /// Ends when all that is queued is committed.
   void AppendQueued(const Next& next);
+  void FindKeptChunks(const Next& next);
+  /// From here on the log itself has the records.
+  int64_t LocalStart() const;
   void DownloadNext();
   void ReadChunk(const Next& next);
   void QueueChunk(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset,
                   const Next& next);
   void SkipChunk(const Next& next);
+  raft::Entry AbortedIfDropped(raft::Entry batch) const;
   void AbortOpenTransactions(const Next& next);
   void RepeatCleaning(const Next& next);
   void ProposeEnd();
@@ -80,6 +90,7 @@ class Restorer {
   // Of the call under way.
   std::shared_ptr<const PartitionBackup> backup_;
   std::shared_ptr<const BackupState> state_;
+  bucket::BucketState kept_;  // the backup's chunks, without those from the first dropped record on
   Callback<Status> done_;
   std::deque<raft::Entry> queued_;  // without holes, from the replica's next offset on
   int64_t queued_to_ = 0;

@@ -113,7 +113,13 @@ std::optional<TailNote> TailSource::TakeNote(int64_t erase_ms) {
   noted_end_ = chunks.index().end_offset;
   note.clean_point = state_.compaction().points().clean_point;
   const bool has_cleaned = std::exchange(noted_clean_point_, note.clean_point) != note.clean_point;
-  const bool has_moved = std::exchange(noted_start_, start) != start || has_cleaned;
+  if (const OpenTransaction* open = state_.transactions().Oldest()) {
+    note.stable_offset = open->first_offset;
+  }
+  const bool has_stabilized =
+      std::exchange(noted_stable_offset_, note.stable_offset) != note.stable_offset;
+  const bool has_moved =
+      std::exchange(noted_start_, start) != start || has_cleaned || has_stabilized;
   if (!has_moved && note.chunks.empty() && note.queues.empty() && note.block.empty()) {
     return std::nullopt;
   }
@@ -131,6 +137,7 @@ TailClaim TailSource::Claim(int64_t erase_ms) {
   if (queues_noted_ms_ > 0) needs_from_ms = std::min(needs_from_ms, queues_noted_ms_);
   if (!pieces_.empty()) needs_from_ms = std::min(needs_from_ms, pieces_.front().date_ms);
   return {.complete_ms = complete_ms_,
+          .end_offset = std::max(in_chunks, tailed_to_),
           .needs_from_ms = needs_from_ms,
           .has_erased = needs_from_ms >= erase_ms && uploader_.HasErased(erase_ms)};
 }

@@ -20,6 +20,7 @@ struct TailNote {
   int64_t log_start_offset = 0;
   int64_t empty_at = 0;
   int64_t clean_point = 0;
+  std::optional<int64_t> stable_offset = {};
   std::string chunks = {};
   std::string queues = {};
   std::string block = {};
@@ -30,6 +31,7 @@ struct TailNote {
 /// What a leader vouches for once the tail is written.
 struct TailClaim {
   int64_t complete_ms = 0;  // 0: it has never been complete
+  int64_t end_offset = 0;   // of the records in the bucket
   int64_t needs_from_ms = 0;
   bool has_erased = true;  // as the last erasure asks
 };
@@ -38,6 +40,8 @@ class TailSource {
  public:
   TailSource(const PartitionCore& core, Uploader& uploader) : core_(core), uploader_(uploader) {}
 
+  /// The next tail names everything again.
+  void ForgetTails();
   /// A tail of that date is being collected.
   void BeginTail(uint32_t generation, int64_t date_ms);
   /// Whether records wait for a tail.
@@ -60,8 +64,6 @@ class TailSource {
     int64_t offset = 0;
   };
 
-  /// The next tail names everything again.
-  void ForgetTails();
   int64_t NextOffset() const;
   size_t OnRead(int64_t offset, Result<std::vector<raft::Entry>> read);
   bool IsStale(int64_t noted_ms, int64_t erase_ms) const;
@@ -82,6 +84,7 @@ class TailSource {
   int64_t tailed_to_ = 0;
   int64_t noted_start_ = -1;
   int64_t noted_clean_point_ = 0;
+  std::optional<int64_t> noted_stable_offset_;
   uint64_t noted_serial_ = 0;
   int64_t noted_end_ = 0;  // of the index; also of one that the next note's records follow
   int64_t chunks_noted_ms_ = 0;

@@ -81,6 +81,14 @@ void TieredLog::FindChunk(int64_t offset, bucket::ChunkReader::Predicate wanted,
                                              core_.executor(), std::move(done));
 }
 
+void TieredLog::FindCut(int64_t offset, Callback<Result<bucket::IndexCut>> done) const {
+  done = NotingTrouble(std::move(done));
+  Result<bucket::RemoteLogPtr> log = Remote();
+  if (!log.ok()) return done(log.error());
+  core_.options().bucket->reader().FindCut(*std::move(log), offset, core_.executor(),
+                                           std::move(done));
+}
+
 void TieredLog::Verify(const bucket::Extent& chunk, Callback<Status> done) const {
   done = NotingTrouble(std::move(done));
   const Result<bucket::RemoteLogPtr> log = Remote();

@@ -32,6 +32,7 @@ class TieredLog {
   void ReadRemote(int64_t offset, size_t max_bytes, int64_t wait_us,
                   Callback<Result<bucket::RemoteRecords>> done) const;
   void FindChunk(int64_t offset, bucket::ChunkReader::Predicate wanted, FoundChunk done) const;
+  void FindCut(int64_t offset, Callback<Result<bucket::IndexCut>> done) const;
   /// Whether the bucket has the chunk now, with a sound footer. It passes the cache by.
   void Verify(const bucket::Extent& chunk, Callback<Status> done) const;
   void SeekTime(int64_t offset, int64_t timestamp_ms,

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/log.h"
 #include "base/steps.h"
 #include "server/bucket/bucket.h"
 #include "server/partition/bucket/tiered_log.h"
@@ -55,7 +56,11 @@ void Uploader::OnBatchApplied(size_t bytes) {
 
 void Uploader::OnRound(const BackupState& backup) {
   is_paused_ = false;
-  first_generation_ = backup.first_generation;
+  // An operator has asked to upload again. MustForget does that for a log that is all on the disks.
+  if (std::exchange(first_generation_, backup.first_generation) != backup.first_generation &&
+      state_.has_remote_records()) {
+    OnChunkLost(state_.local_start_offset(), {first_generation_, 0, 0});
+  }
   const int64_t erase_ms = IsInTheFuture(backup.erase_ms) ? 0 : backup.erase_ms;
   // Tails hold records too, and go once chunks have taken those.
   if (std::exchange(erase_ms_, erase_ms) != erase_ms && backup.erased_ms < erase_ms) {
@@ -66,6 +71,13 @@ void Uploader::OnRound(const BackupState& backup) {
 }
 
 void Uploader::NotePending(int64_t bytes) { pending_bytes_ = std::max(pending_bytes_, bytes); }
+
+void Uploader::OnChunkLost(int64_t offset, const bucket::IndexVersion& version) {
+  offset = std::max(offset, state_.log_start_offset());
+  if (state_.IsRemote(offset) || core_.options().feature_level() < kBucketRepairFeatureLevel)
+    return;
+  if (!lost_ || offset <= lost_->offset) lost_ = {offset, version};
+}
 
 void Uploader::AwaitChunks(int64_t offset, Callback<Status> done) {
   if (offset <= cleaning_limit()) return done({});
@@ -88,6 +100,15 @@ int64_t Uploader::cleaning_limit() const {
     return std::numeric_limits<int64_t>::max();
   }
   return chunks_.growing().end_offset;
+}
+
+int64_t Uploader::FirstPendingOffset() const {
+  int64_t first = std::numeric_limits<int64_t>::max();
+  if (!core_.config().uploads || bucket_.ownership() == bucket::Ownership::kReader) return first;
+  for (const auto& commit : state_.pending().commits()) {
+    if (commit.part.first_offset >= 0) first = std::min(first, commit.part.first_offset);
+  }
+  return first;
 }
 
 bool Uploader::holds_up_compaction() const {
@@ -174,10 +195,10 @@ void Uploader::StartDueTask() {
     // A new leader may not have cleaned as far as the one that began.
     const storage::CleanedMark& mark = core_.replica().cleaning().mark();
     if (HasCleaned(mark, rewrite->clean_point, rewrite->delete_horizon)) UploadNext();
+  } else if (const std::optional<LostChunk> lost = std::exchange(lost_, std::nullopt)) {
+    RewriteLost(*lost);
   } else if (IsRewriteDue()) {
-    Propose({.kind = BucketCommand::Kind::kBeginRewrite,
-             .clean_point = state_.compaction().points().clean_point,
-             .erased_ms = std::max(erase_ms_, core_.context().DateMs())});
+    Propose(WholeRewrite());
   } else if (HoldsTrimmedRecords() && !state_.ChunksHoldCleanedRecords() && IsErasureDue()) {
     ReplaceFront();
   } else if (Writes() && IsChunkDue()) {
@@ -221,6 +242,39 @@ void Uploader::ReplaceFront() {
         if (!request.replaces) return next();
         request.expected_bytes = request.replaces->bytes;
         UploadChunk(core_, leadership_.watch(), request, next.DroppingValue());
+      })
+      .Run(BeginTask());
+}
+
+BucketCommand Uploader::WholeRewrite() const {
+  return {.kind = BucketCommand::Kind::kBeginRewrite,
+          .clean_point = state_.compaction().points().clean_point,
+          .erased_ms = std::max(erase_ms_, core_.context().DateMs())};
+}
+
+/// What fails here is reported again, by the next check of the bucket.
+void Uploader::RewriteLost(const LostChunk& lost) {
+  const int64_t offset = std::max(lost.offset, state_.log_start_offset());
+  if (offset >= chunks_.index().end_offset) return;
+  Steps<bucket::IndexCut>()
+      .While(leadership_.watch())
+      .Then([this, offset](bucket::IndexCut& cut, const Next& next) {
+        TieredLog(core_).FindCut(offset, next.Into(cut));
+      })
+      .Then([this, lost, chunks = chunks_](bucket::IndexCut& cut, const Next& next) mutable {
+        const bool is_mended =
+            cut.damage.ok() && cut.first_removed.id.index_version() > lost.version;
+        chunks.Truncate(std::move(cut.kept), cut.first_removed, state_.log_start_offset());
+        if (is_mended || state_.IsRemote(chunks.index().end_offset)) return next();
+        log::Warn("uploading chunks again topic={} partition={} from={}", core_.where().topic,
+                  core_.where().partition, chunks.index().end_offset);
+        // The chunks that stay could hold a value whose tombstone has left the log.
+        const BucketCommand command = state_.ChunksHoldCleanedRecords()
+                                          ? WholeRewrite()
+                                          : BucketCommand{.kind = BucketCommand::Kind::kRewriteFrom,
+                                                          .chunks = chunks.Encode()};
+        core_.replica().Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
+                               next.DroppingValue());
       })
       .Run(BeginTask());
 }

@@ -1,6 +1,6 @@
-// Uploader: decides when a partition's leader uploads a chunk, and when it writes chunks again to
-// get deleted records out of the bucket. It does one thing at a time. It has no timer: the node's
-// rounds drive it, and so do the records that come. On the partition's shard.
+// Uploader: decides when a partition's leader uploads a chunk, and when it writes chunks again, to
+// get deleted records out of the bucket or because one is lost. It does one thing at a time. It has
+// no timer: the node's rounds drive it, and so do the records that come. On the partition's shard.
 #pragma once
 
 #include <cstddef>
@@ -29,6 +29,13 @@ class Uploader {
   /// So many bytes are surely in no chunk.
   void NotePending(int64_t bytes);
 
+  /// The chunk at that offset is missing or damaged, unless it was begun after `version`. If the
+  /// disks hold its records, it is uploaded again with all that follow it.
+  void OnChunkLost(int64_t offset, const bucket::IndexVersion& version);
+  bool is_repairing() const { return lost_.has_value() || chunks_.rewrite().has_value(); }
+
+  /// The first record of a commit that a restore may still abort; INT64_MAX: there is none.
+  int64_t FirstPendingOffset() const;
   /// Compaction may go up to this offset without harm to the chunks.
   int64_t cleaning_limit() const;
   /// Uploads until that limit has come so far. An error: it has not.
@@ -49,6 +56,11 @@ class Uploader {
     Callback<Status> done;
   };
 
+  struct LostChunk {
+    int64_t offset = 0;
+    bucket::IndexVersion version;
+  };
+
   bool Writes() const;
   int64_t StableBytes() const;
   bool HoldsTrimmedRecords() const;
@@ -61,6 +73,8 @@ class Uploader {
   void StartDueTask();
   void UploadNext();
   void ReplaceFront();
+  void RewriteLost(const LostChunk& lost);
+  bucket::BucketCommand WholeRewrite() const;
   void Propose(const bucket::BucketCommand& command);
   /// The uploader has one task at a time. The task ends with this completion.
   Callback<Status> BeginTask();
@@ -80,7 +94,8 @@ class Uploader {
   int64_t pending_since_us_ = 0;
   int64_t erase_ms_ = 0;  // of the backup, as is the next one
   uint32_t first_generation_ = 0;
-  int64_t wanted_offset_ = 0;  // an erasure needs chunks up to here
+  int64_t wanted_offset_ = 0;      // an erasure needs chunks up to here
+  std::optional<LostChunk> lost_;  // the first that is known
   std::vector<Waiting> waiting_;
 };
 

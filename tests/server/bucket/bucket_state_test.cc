@@ -73,6 +73,24 @@ TEST_F(BucketRules, ChunksWithTheOnlyCopiesAreNeitherForgottenNorRewritten) {
   EXPECT_EQ(state_, before);
 }
 
+TEST_F(BucketRules, ALostChunkIsWrittenAgainOnlyFromRecordsThatTheDisksHold) {
+  EXPECT_TRUE(Add(Next(10, 20)));
+  Apply(Kind::kTrimLocal, 10);
+  const auto rewrite_from = [this](size_t chunk) {
+    const std::vector<Extent>& all = state_.index().extents;
+    BucketState kept = state_;
+    kept.Truncate({all.begin(), all.begin() + static_cast<ptrdiff_t>(chunk)}, all.at(chunk), 0);
+    return BucketCommand{.kind = Kind::kRewriteFrom, .chunks = kept.Encode()};
+  };
+  EXPECT_FALSE(Add(rewrite_from(0)));
+  const BucketCommand second = rewrite_from(1);
+  EXPECT_TRUE(Add(second));
+  EXPECT_EQ(state_.index().end_offset, 20);
+  EXPECT_TRUE(Add(Next(10, 20)));
+  EXPECT_FALSE(state_.rewrite());
+  EXPECT_FALSE(Add(second));
+}
+
 TEST_F(BucketRules, ReadersKeepTheOldIndexUntilARewriteHasCaughtUp) {
   Apply(Kind::kBeginRewrite);
   const ChunkIndex old = state_.index();

@@ -43,10 +43,10 @@ constexpr int64_t kManyChunks = 1'000'000;
 /// One record a chunk, whose timestamp is its offset. Only the pages and the wanted chunks are
 /// stored. Returns the most extents that the index has held.
 size_t AddManyChunks(const std::set<int64_t>& wanted, bucket::ChunkIndex* index,
-                     sim::Objects* objects) {
+                     sim::Objects* objects, int64_t chunks = kManyChunks) {
   const bucket::Tuning tuning;
   size_t most_extents = 0;
-  for (int64_t offset = 0; offset < kManyChunks; ++offset) {
+  for (int64_t offset = 0; offset < chunks; ++offset) {
     bucket::ChunkBuilder builder({.serial = static_cast<uint64_t>(offset)}, offset, 100);
     builder.Add(
         {.base_offset = offset, .record_count = 1, .payload = Bytes(std::to_string(offset))},
@@ -83,6 +83,26 @@ TEST(ChunkReader, APageWhoseChildIsOfItsOwnLevelIsDamaged) {
                    });
   store.RunUntil([&] { return !answer.empty(); });
   EXPECT_NE(answer.find("is damaged"), std::string::npos) << answer;
+}
+
+TEST(ChunkReader, ACutInsidePagesKeepsExactlyTheChunksBeforeIt) {
+  SimulatedStore store;
+  bucket::ChunkIndex index;
+  AddManyChunks({}, &index, &store.objects(), /*chunks=*/2'000);
+  bucket::ChunkReader reader(store.store(), store.executor(), nullptr, 1 << 20);
+  const auto log = std::make_shared<bucket::RemoteLog>(bucket::RemoteLog{"p/", index.extents});
+  for (const int64_t offset : {0, 31, 32, 33, 1'023, 1'024, 1'999}) {
+    std::optional<bucket::IndexCut> cut;
+    reader.FindCut(log, offset, store.executor(), [&cut](auto found) { cut = found.value(); });
+    store.RunUntil([&cut] { return cut.has_value(); });
+    const bucket::IndexCut found = cut.value_or(bucket::IndexCut());
+    int64_t kept_to = 0;
+    for (const bucket::Extent& kept : found.kept) {
+      EXPECT_EQ(std::exchange(kept_to, kept.end_offset), kept.base_offset);
+    }
+    EXPECT_EQ(kept_to, offset);
+    EXPECT_EQ(found.first_removed.end_offset, offset + 1);
+  }
 }
 
 TEST(ChunkReader, AMillionChunksTakeASmallIndexAndAThousandReadersABoundedCache) {

@@ -38,7 +38,7 @@ raft::Entry MarkerAt(int64_t offset, bool commit) {
   return {.base_offset = offset, .record_count = 1, .payload = storage::EncodeMarker(marker)};
 }
 
-/// The offsets of each batch, which must be whole, of no producer, and hold the original records.
+/// The offsets of each batch, which must be of no producer and hold the original records.
 std::vector<std::vector<int64_t>> SettledOffsets(const bucket::RemoteRecords& records) {
   std::vector<std::vector<int64_t>> all;
   const std::vector<raft::Entry> batches = CommittedBatches(records).value();
@@ -66,14 +66,16 @@ TEST(CommittedBatches, LeaveOutMarkersAndOnlyTheAbortedTransactionOfAProducer) {
   EXPECT_EQ(SettledOffsets(records), (std::vector<std::vector<int64_t>>{{0, 1}, {6}}));
 }
 
-TEST(CommittedBatches, SplitAThinnedBatchOfAnyCodecAtItsHoles) {
+TEST(CommittedBatches, KeepAThinnedBatchOfAnyCodecInOnePiece) {
   for (const Compression codec :
        {Compression::kNone, Compression::kGzip, Compression::kLz4, Compression::kZstd}) {
     raft::Entry thinned = TransactionalBatch(10, 10, codec);
-    const std::vector<int32_t> kept{1, 2, 3, 5, 8, 9};
+    const std::vector<int32_t> kept{1, 2, 3, 5, 8};
     thinned.payload = storage::ThinBatch(thinned.payload.view(), kept, 10).value().bytes;
     EXPECT_EQ(SettledOffsets({.entries = {thinned}}),
-              (std::vector<std::vector<int64_t>>{{11, 12, 13}, {15}, {18, 19}}));
+              (std::vector<std::vector<int64_t>>{{11, 12, 13, 15, 18}}));
+    EXPECT_EQ(CommittedBatches({.entries = {thinned}}).value().at(0).payload.size(),
+              thinned.payload.size());
   }
 }
 

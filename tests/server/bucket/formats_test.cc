@@ -198,7 +198,7 @@ TEST(BucketFormats, ATailKeepsItsBytes) {
 }
 
 TEST(BucketFormats, ANewerFormatIsNotTakenForDamage) {
-  std::string sealed = "\2new";
+  std::string sealed = "\3new";
   const uint32_t crc = Crc32c(sealed);
   for (const int shift : {24, 16, 8, 0}) sealed += static_cast<char>(crc >> shift);
   EXPECT_EQ(Unseal(sealed, "k").error().code, ErrorCode::kUnsupportedVersion);

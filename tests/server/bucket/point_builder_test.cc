@@ -151,7 +151,7 @@ TEST_F(PointOfTails, ThePlanWarnsOfPartitionsThatAreNewerThanItsImage) {
 TEST_F(PointOfTails, StateThatCannotBeDecodedIsAFaultOfThePoint) {
   const PartitionPoint& partition = Build({{100'000, 1, {0, 10}}});  // a date is no state of queues
   EXPECT_EQ(partition.backup->DecodeQueues().error().code, ErrorCode::kDataCorrupt);
-  point_.offsets[GroupId(2)]["readers"].set_offsets("no offsets");
+  point_.offsets[GroupId(kGroup)]["readers"].set_offsets("no offsets");
   FindUndecodableStates(&point_);
   const v1::RestorePlan plan = PlanOf(point_, {});
   EXPECT_THAT(plan.warnings(), Contains(HasSubstr("a state of queues that cannot be decoded")));
@@ -171,12 +171,12 @@ TEST_F(PointOfTails, ATopicThatIsNotUploadedHoldsNoPositionsBack) {
     }
     TailDirectory directory;
     directory.set_next_group(kGroup + 2);
-    WriteClaims({{GroupId(kGroup), 1, 100'000}, {GroupId(kGroup + 1), 1, 40'000}}, 100'000,
+    WriteClaims({{GroupId(kGroup), 1, 100'000}, {GroupId(kGroup + 1), 1, 50'000}}, 100'000,
                 &directory);
     PointBuilder builder(&point);
     builder.Add({{100'000, NodeId(1), 1}, 1}, directory);
     builder.Finish();
-    EXPECT_EQ(point.complete_ms, is_uploaded ? 40'000 : 100'000);
+    EXPECT_EQ(point.complete_ms, is_uploaded ? 50'000 : 100'000);
   }
 }
 

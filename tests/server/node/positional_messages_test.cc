@@ -103,6 +103,8 @@ class Sample {
     T::Fields(message, *this);
   }
   void Trailing(auto& values) { (*this)(values); }
+  /// A restore's last tails stay empty, as they are below their feature level.
+  static void Trailing(std::map<NodeId, int64_t>& /*last_tails*/) {}
   void IgnoreRest() {}
 
  private:
@@ -167,6 +169,13 @@ TEST(PositionalMessages, RequestsToTheControllerRoundTrip) {
   EXPECT_EQ(ExpectRoundTrips<request::Answer>(), 0x7eadb692U) << kFrozen;
 }
 
+TEST(PositionalMessages, TheLastTailsOfARestoreRoundTrip) {
+  request::ChangeBackup sent;
+  sent.change.state.restore.emplace().last_tails = {{NodeId(1), 10}, {NodeId(3), 30}};
+  EXPECT_EQ(fields::Decode<request::ChangeBackup>(fields::Encode(sent).view()).value().change.state,
+            sent.change.state);
+}
+
 TEST(PositionalMessages, CallsAboutMembershipRoundTrip) {
   const uint32_t checksum =
       ExpectRoundTrips<ProbeQuestion, ProbeAnswer, std::vector<SeedDisk>, Uuid, NodeId,
@@ -185,6 +194,7 @@ TEST(PositionalMessages, CallsAboutReplicasRoundTrip) {
 TEST(PositionalMessages, CallsAboutTransactionsRoundTrip) {
   const uint32_t checksum = ExpectRoundTrips<AskCall, AskAnswer, EndCall, EndAnswer>();
   EXPECT_EQ(checksum, 0x931a851bU) << kFrozen;
+  EXPECT_EQ(ExpectRoundTrips<StampedEndCall>(), 0x646a2c68U) << kFrozen;
 }
 
 struct TwoTrailingFields {

@@ -1,0 +1,218 @@
+// What a plan says of partitions that are behind and of transactions that may be torn, and which
+// tails and offsets its point takes for transactions.
+#include "server/backup/plan_losses.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/backup/offset_notes.h"
+#include "server/backup/point_builder.h"
+#include "server/backup/point_commits.h"
+#include "server/backup/restore_plan.h"
+#include "server/cluster/feature_level.h"
+
+namespace jangada::server::backup {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+/// Node 1 leads "orders" and the offsets, and node 2 leads "lagging".
+class PlanOfTails : public ::testing::Test {
+ protected:
+  static constexpr GroupId kOrders{1};
+  static constexpr GroupId kOffsets{2};
+  static constexpr GroupId kLagging{3};
+  static constexpr int64_t kNowMs = 1'000'000;
+
+  PlanOfTails() {
+    image_.feature_level = kStampsFeatureLevel;
+    image_.next_group = kLagging.value() + 1;
+    AddTopic("orders", kOrders);
+    AddTopic("__consumer_offsets", kOffsets, TopicKind::kGroups);
+    AddTopic("lagging", kLagging);
+  }
+
+  void AddTopic(const std::string& name, GroupId group, TopicKind kind = TopicKind::kRecords,
+                const std::map<std::string, std::string>& configs = {}) {
+    auto topic = std::make_shared<TopicInfo>();
+    topic->name = name;
+    topic->id = Uuid::Parse("00000000-0000-0000-0000-00000000000" + std::to_string(group.value()))
+                    .value_or(Uuid());
+    topic->kind = kind;
+    topic->configs = configs;
+    topic->partitions.emplace_back().group = group;
+    image_.PutTopic(topic);
+  }
+
+  TailDirectory& AddTail(int64_t date_ms, const std::vector<GroupId>& groups) {
+    TailDirectory& tail = tails_[{date_ms, groups.front() == kLagging ? 2 : 1}];
+    tail.set_next_group(image_.next_group);
+    tail.set_needs_from_ms(date_ms);
+    tail.mutable_watermark()->set_uploaded_ms(1);
+    std::vector<Claim> claims;
+    for (const GroupId group : groups) claims.push_back({group, 1, date_ms});
+    WriteClaims(claims, date_ms, &tail);
+    TailDirectory::PartitionNote* note = tail.add_partitions();
+    note->set_group(groups.front().value());
+    note->set_term(1);
+    note->set_chunks(bucket::BucketState().Encode());
+    return tail;
+  }
+
+  /// The offset of the group "billing" is the tail's date.
+  TailDirectory& AddTailOfOrders(int64_t date_ms, uint64_t last_commit = 0) {
+    TailDirectory& tail = AddTail(date_ms, {kOrders, kOffsets});
+    groups::CommitCommand offsets;
+    offsets.topics["orders"].partitions[0].offset = date_ms;
+    TailDirectory::OffsetsNote* note = tail.add_offsets();
+    note->set_group(kOffsets.value());
+    note->set_all(true);
+    TailDirectory::ConsumerGroup* group = note->add_groups();
+    group->set_name("billing");
+    group->set_offsets(groups::EncodeCommand(offsets).ToString());
+    group->set_last_commit(last_commit);
+    return tail;
+  }
+
+  v1::RestorePlan Plan(std::optional<int64_t> positions_ms = {}, int64_t until_ms = INT64_MAX) {
+    for (std::optional<int64_t> taken_ms = positions_ms;;) {
+      point_ = {.query = {.backup = {}, .until_ms = until_ms, .positions_ms = taken_ms},
+                .image = image_};
+      PointBuilder builder(&point_);
+      for (const auto& [name, tail] : tails_) {
+        if (builder.Needs(name.first)) builder.Add({{name.first, NodeId(name.second), 1}, 1}, tail);
+      }
+      builder.Finish();
+      DropIncompleteCommits(ledger_, &point_);
+      taken_ms = ChoosePositions(point_, {});
+      if (positions_ms || !taken_ms) return PlanOf(point_, image_);
+    }
+  }
+
+  int64_t BillingOffset() const {
+    const auto offsets = DecodeOffsets(point_.offsets.at(kOffsets).at("billing")).value();
+    return offsets.topics.at("orders").partitions.at(0).offset;
+  }
+  static const v1::RestorePlan::Partition& Line(const v1::RestorePlan& plan,
+                                                const std::string& topic) {
+    return std::ranges::find(plan.topics(), topic, &v1::RestorePlan::Topic::name)->partitions(0);
+  }
+
+  ClusterMetadata image_;
+  std::map<std::pair<int64_t, int32_t>, TailDirectory, std::greater<>> tails_;
+  CommitLedger ledger_;
+  RestorePoint point_{.query = {}};
+};
+
+TEST_F(PlanOfTails, APartitionThatIsFarBehindIsNamedAndTakesNoGroupBack) {
+  for (const int64_t ago_ms : {0, 5'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
+  AddTail(kNowMs - 300'000, {kLagging});
+  const v1::RestorePlan plan = Plan();
+  EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+  EXPECT_THAT(Line(plan, "lagging").missing(), HasSubstr("its uploads had stopped"));
+  EXPECT_EQ(Line(plan, "orders").missing(), "");
+  EXPECT_THAT(plan.repeats(), IsEmpty());
+  EXPECT_THAT(plan.tears(), IsEmpty());
+
+  const v1::RestorePlan earlier = Plan(plan.earlier_positions_ms());
+  EXPECT_EQ(BillingOffset(), kNowMs - 305'000);
+  ASSERT_EQ(earlier.repeats_size(), 1);
+  EXPECT_THAT(earlier.repeats(0).cause(), HasSubstr("partition lagging/0"));
+  EXPECT_EQ(earlier.earlier_positions_ms(), 0);
+}
+
+TEST_F(PlanOfTails, AGroupThatGoesBackForAPartitionIsNamedWithIt) {
+  for (const int64_t ago_ms : {0, 5'000, 55'000}) AddTailOfOrders(kNowMs - ago_ms);
+  AddTail(kNowMs - 50'000, {kLagging});
+  const v1::RestorePlan plan = Plan();
+  ASSERT_EQ(plan.repeats_size(), 1);
+  EXPECT_EQ(plan.repeats(0).name(), "billing");
+  EXPECT_EQ(plan.repeats(0).from_ms(), kNowMs - 55'000);
+  EXPECT_THAT(plan.repeats(0).cause(), HasSubstr("partition lagging/0"));
+}
+
+TEST_F(PlanOfTails, AGroupWithTransactionsGoesOnFromItsLastCommit) {
+  AddTailOfOrders(kNowMs, /*last_commit=*/8);
+  AddTailOfOrders(kNowMs - 55'000, /*last_commit=*/7);
+  AddTail(kNowMs - 50'000, {kLagging});
+  EXPECT_THAT(Plan().repeats(), IsEmpty());
+  EXPECT_EQ(BillingOffset(), kNowMs);
+}
+
+TEST_F(PlanOfTails, ATailWhoseWatermarkIsFromAfterTheMomentDoesNotCount) {
+  AddTailOfOrders(kNowMs - 5'000);
+  AddTail(kNowMs - 5'000, {kLagging});
+  AddTail(kNowMs - 1'000, {kLagging}).mutable_watermark()->set_uploaded_ms(kNowMs + 500);
+  EXPECT_EQ(Line(Plan({}, /*until_ms=*/kNowMs), "lagging").complete_ms(), kNowMs - 5'000);
+  EXPECT_EQ(Line(Plan({}, /*until_ms=*/kNowMs + 500), "lagging").complete_ms(), kNowMs - 1'000);
+}
+
+TEST_F(PlanOfTails, OfManyTailsOnlyTheCommitsBeyondTheWatermarkAreRead) {
+  constexpr uint64_t kTails = 180;
+  for (uint64_t index = 1; index <= kTails; ++index) {
+    TailDirectory& tail = AddTailOfOrders(kNowMs - (5'000 * static_cast<int64_t>(kTails - index)));
+    tail.set_needs_from_ms(1);
+    tail.mutable_commits()->set_bytes(100);
+    WriteStamp({9, 1, index + 2}, tail.add_newest_commits());
+    WriteStamp({9, 1, index}, tail.mutable_watermark()->add_through());
+  }
+  Plan();
+  EXPECT_EQ(point_.transactions.blocks.size(), 2U);
+}
+
+TEST_F(PlanOfTails, APartitionThatIsNewerThanTheImageIsMissingAndNotPurged) {
+  AddTailOfOrders(kNowMs);
+  AddTail(kNowMs, {kLagging});
+  CommitsMessage commits;
+  commits.add_logs()->set_group(9);
+  CommitsMessage::Commit* decision = commits.mutable_logs(0)->add_commits();
+  WriteStamp({9, 1, 1}, decision->mutable_stamp());
+  decision->add_participants(image_.next_group);
+  ledger_.Add(commits, {});
+  EXPECT_EQ(Plan().aborted_transactions(), 1);
+  ++image_.next_group;
+  EXPECT_EQ(Plan().aborted_transactions(), 0);
+}
+
+TEST_F(PlanOfTails, AfterAForcedWatermarkOnlyPartitionsThatAreBehindMayTear) {
+  AddTailOfOrders(kNowMs).mutable_watermark()->set_forced_ms(kNowMs - 200'000);
+  AddTail(kNowMs - 300'000, {kLagging});
+  const v1::RestorePlan plan = Plan();
+  EXPECT_THAT(plan.tears(), ElementsAre(HasSubstr("partitions lagging/0 may be torn")));
+  EXPECT_TRUE(Line(plan, "lagging").may_tear());
+  EXPECT_FALSE(Line(plan, "orders").may_tear());
+  AddTail(kNowMs, {kLagging});
+  EXPECT_THAT(Plan().tears(), IsEmpty());
+}
+
+TEST_F(PlanOfTails, APartitionThatIsOlderThanAllTailsAndInNoneMayTear) {
+  TailDirectory& tail = AddTailOfOrders(kNowMs);
+  EXPECT_THAT(Plan().tears(), ElementsAre(HasSubstr("lagging/0 may be torn, since their uploads")));
+  tail.set_next_group(kLagging.value());
+  EXPECT_THAT(Plan().tears(), IsEmpty());
+}
+
+TEST_F(PlanOfTails, ATopicThatIsNotUploadedMayTear) {
+  AddTopic("lagging", kLagging, TopicKind::kRecords, {{"remote.log.copy.disable", "true"}});
+  AddTailOfOrders(kNowMs);
+  AddTail(kNowMs, {kLagging});
+  EXPECT_THAT(Plan().tears(), ElementsAre(HasSubstr("lagging/0 may be torn, since they are not")));
+}
+
+TEST_F(PlanOfTails, ABackupOfAnEarlierReleaseMayTearEverywhere) {
+  --image_.feature_level;
+  AddTailOfOrders(kNowMs).clear_watermark();
+  const v1::RestorePlan plan = Plan();
+  EXPECT_THAT(plan.tears(), ElementsAre(HasSubstr("earlier release")));
+  EXPECT_TRUE(Line(plan, "orders").may_tear());
+}
+
+}  // namespace
+}  // namespace jangada::server::backup
