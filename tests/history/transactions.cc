@@ -47,6 +47,7 @@ void TransactionChecker::OnStages(TransactionNumber number, const Consumed& cons
 void TransactionChecker::OnAsksToCommit(TransactionNumber number, const Incarnation& producer) {
   Transaction& transaction = transactions_[number];
   if (std::exchange(transaction.asked_to_commit, true)) return;
+  transaction.transactional_id = producer.transactional_id;
   transaction.by_zombie = producer.number < newest_[producer.transactional_id];
 }
 

@@ -20,6 +20,13 @@
 //   hanging-transaction    at the end, a transaction is open
 //   unseen                 at the end, nobody has read to the end of a log
 //
+// Of a restore from a backup it names:
+//
+//   restore-tears          some records of a transaction are shown, or its offsets count, and not
+//   all restore-lacks-input    a transaction is kept, and a committed record that it consumed is
+//   not restore-skips          a transaction is kept, and an earlier one of its id is not
+
+//
 // Markers and aborted records are the only holes in what a reader sees. Transactions may
 // interleave, and no reader sees two partitions at one moment. Pure; one thread.
 #pragma once
@@ -64,6 +71,18 @@ struct Consumed {
   Offset to = 0;
 };
 
+/// What a restored cluster has of one log.
+struct RestoredLog {
+  Offset start = 0;
+  Offset end = 0;
+  std::set<Offset> shown = {};  // to a reader of committed records, without regard to compaction
+  Offset group_offset = 0;
+  TransactionNumber staged_by = 0;  // of that offset
+};
+/// A log that is left out excuses all that it holds: it is purged, or the plan says that it may
+/// tear.
+using RestoredLogs = std::map<Key, RestoredLog>;
+
 class TransactionChecker {
  public:
   // ---- producers ----
@@ -96,6 +115,9 @@ class TransactionChecker {
 
   const std::vector<Anomaly>& found() const { return found_; }
 
+  /// The first anomaly of a restore of these logs. restored_transactions.cc.
+  std::optional<Anomaly> JudgeRestore(const RestoredLogs& logs) const;
+
  private:
   enum class Witness : uint8_t { kProducer, kLog, kGroup };
   struct Fate {
@@ -103,6 +125,7 @@ class TransactionChecker {
     Witness witness = Witness::kProducer;
   };
   struct Transaction {
+    std::string transactional_id;  // known once it is asked to commit
     bool asked_to_commit = false;
     bool by_zombie = false;
     std::optional<Consumed> consumed;
@@ -114,6 +137,15 @@ class TransactionChecker {
     std::map<Offset, Offset> consumed;  // by committed transactions: to -> from
   };
 
+  /// Of the parts of a transaction in a restore, one that is kept and one that is not; empty: none.
+  struct Parts {
+    std::string kept;
+    std::string lost;
+  };
+
+  std::map<TransactionNumber, Parts> PartsIn(const RestoredLogs& logs) const;
+  /// A committed record among these that the restore lacks, or else their end if it lacks that.
+  std::optional<Offset> FindLostInput(const Consumed& consumed, const RestoredLogs& logs) const;
   void Report(const char* name, std::string what) { found_.push_back({name, std::move(what)}); }
   void Learn(TransactionNumber number, const Fate& fate);
   void ReportConflict(TransactionNumber number, Witness of_commit, Witness of_abort);

@@ -246,5 +246,63 @@ TEST_F(TransactionCheckerTest, AtTheEndAReaderHasPassedTheLastMarker) {
   EXPECT_THAT(Names(), ElementsAre("unseen"));
 }
 
+/// Transaction 1 writes to keys 1 and 2. Transaction 2 consumes key 2 and writes to key 3, and
+/// transaction 3 of the same id writes there too.
+class RestoredTransactions : public ::testing::Test {
+ protected:
+  RestoredTransactions() {
+    Commit(1, "first", {1, 2});
+    checker_.OnStages(2, {2, 0, 2});
+    Commit(2, "second", {3});
+    Commit(3, "second", {3});
+  }
+  void Commit(TransactionNumber number, const std::string& id, const std::vector<Key>& keys) {
+    checker_.OnAsksToCommit(number, {id});
+    for (const Key key : keys) {
+      checker_.OnSends(number, {(10 * number) + key});
+      checker_.OnBatch(key, {(10 * number) + key}, number);
+      checker_.OnMarker(key, number, /*commit=*/true);
+    }
+  }
+  std::string Verdict() const { return checker_.JudgeRestore(logs_).value_or(Anomaly()).name; }
+
+  TransactionChecker checker_;
+  RestoredLogs logs_ = {{1, {0, 2, {0}}}, {2, {0, 2, {0}, 2, 2}}, {3, {0, 4, {0, 2}}}};
+};
+
+TEST_F(RestoredTransactions, AllOrNoneIsWhole) {
+  EXPECT_EQ(Verdict(), "");
+  logs_ = {{1, {0, 2}}, {2, {}}, {3, {0, 4}}};
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(RestoredTransactions, AMissingRecordIsATearUnlessItsLogIsExcusedOrTrimmed) {
+  logs_[1] = {};
+  EXPECT_EQ(Verdict(), "restore-tears");
+  logs_[1] = {1, 2};
+  EXPECT_EQ(Verdict(), "");
+  logs_.erase(1);
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(RestoredTransactions, RecordsWithoutTheirOffsetAndAnOffsetWithoutItsRecordsAreTears) {
+  logs_[2].group_offset = 0;
+  EXPECT_EQ(Verdict(), "restore-tears");
+  logs_[2].group_offset = 2;
+  logs_[3].shown = {};
+  EXPECT_EQ(Verdict(), "restore-tears");
+}
+
+TEST_F(RestoredTransactions, NoneIsKeptWithoutItsInput) {
+  logs_[1].shown = logs_[2].shown = {};
+  EXPECT_EQ(Verdict(), "restore-lacks-input");
+}
+
+TEST_F(RestoredTransactions, NoneIsKeptWithoutTheEarlierOnesOfItsId) {
+  logs_[2].group_offset = 0;
+  logs_[3].shown = {2};
+  EXPECT_EQ(Verdict(), "restore-skips");
+}
+
 }  // namespace
 }  // namespace jangada::history

@@ -30,7 +30,7 @@ CompactionWatch::CompactionWatch(ClientContext& context, Cluster& cluster)
         OnCommitted(*topic, where, entry);
       });
   cluster.checker().SetCleanedHook([this](NodeId node, GroupId group, const raft::Entry& entry) {
-    OnCleaned(node, group, entry);
+    if (names_.contains(group)) OnCleaned(node, group, entry);  // else it is another workload's
   });
 }
 

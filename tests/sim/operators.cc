@@ -76,6 +76,7 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
   const server::Partition* const partition = cluster_.node(*leader).FindPartition(group);
   if (partition == nullptr) return false;  // a shard of consumer groups has no records
   if (swarm_.queues.IsOn() && where.topic == swarm_.queues.letters().name) return false;
+  if (swarm_.bucket.IsInChain(where.topic)) return false;  // its programs need all their input
   const auto end = static_cast<uint64_t>(partition->high_watermark());
   const auto offset = static_cast<int64_t>(random.Below(end + 1));
   trims_[where] = std::max(trims_[where], offset);

@@ -72,7 +72,7 @@ class SimRun final : public Judge {
         groups_(clients_, cluster_, group_watch_),
         compaction_(clients_, cluster_),
         queues_(clients_, cluster_),
-        backup_(clients_, cluster_, nemesis_) {
+        backup_(clients_, cluster_, nemesis_, transactions_.checker()) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
         [this](const server::groups::Command& command) { group_watch_.OnCommand(command); });

@@ -82,6 +82,7 @@ inline constexpr const char* kTransactionWorlds = "transactions";
 inline constexpr const char* kCompactionWorlds = "compaction";
 inline constexpr const char* kQueueWorlds = "queues";
 inline constexpr const char* kBucketWorlds = "bucket";
+inline constexpr const char* kChainWorlds = "chain";
 inline constexpr const char* kConsumerProtocolWorlds = "consumer-protocol";
 
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
@@ -182,11 +183,17 @@ struct BucketPlan {
   server::bucket::Tuning tuning;
   int64_t max_latency_us = 0;  // of each way to it
   std::vector<TopicPlan> tiered;
+  std::vector<TopicPlan> chain;  // the topics of bucket/chain.h; none: it does not run
+  int64_t chain_think_us = 0;
+  bool loses_objects = false;
+
   // What its operator does.
   bool erases = false;
   bool uploads_again = false;
   bool is_slow_at_end = false;
   Restore restore = Restore::kNone;
+
+  bool IsInChain(const std::string& topic) const;
 };
 
 /// What the members of groups speak. Where it is mixed, each of their processes chooses.
@@ -245,13 +252,13 @@ struct Swarm {
 
   bool HasTrueClocks() const { return compaction.IsOn() || queues.IsOn() || bucket.is_on; }
   bool HasTransactions() const {
-    return transactions.IsOn() || compaction.transactional_writers > 0;
+    return transactions.IsOn() || compaction.transactional_writers > 0 || !bucket.chain.empty();
   }
   /// By a name of kThemeNames, or one of those that stand for a theme.
   bool HasTheme(const std::string& name) const;
   /// Whether partitions remember so few producers that they may forget any idle one.
   bool IsCrowded() const { return base.max_producers < 1'000; }
-  /// Those of `transactions`, `compaction` and `queues` too, and kIdleTopic where scenes play.
+  /// Those of all other plans too, and kIdleTopic where scenes play.
   std::vector<TopicPlan> AllTopics() const;
   /// All that ever belong to the cluster: their ids are 1 to this.
   int machines() const { return nodes + replaced; }

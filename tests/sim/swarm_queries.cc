@@ -18,11 +18,16 @@ bool TransactionPlan::Has(const std::string& topic) const {
   return std::ranges::find(topics, topic, &TopicPlan::name) != topics.end();
 }
 
+bool BucketPlan::IsInChain(const std::string& topic) const {
+  return std::ranges::find(chain, topic, &TopicPlan::name) != chain.end();
+}
+
 std::vector<TopicPlan> Swarm::AllTopics() const {
   std::vector<TopicPlan> all = topics;
   all.insert(all.end(), transactions.topics.begin(), transactions.topics.end());
   all.insert(all.end(), compaction.topics.begin(), compaction.topics.end());
   all.insert(all.end(), queues.topics.begin(), queues.topics.end());
+  all.insert(all.end(), bucket.chain.begin(), bucket.chain.end());
   if (theme == Theme::kScenes) all.push_back({.name = kIdleTopic, .configs = {}});
   return all;
 }
@@ -32,6 +37,7 @@ bool Swarm::HasTheme(const std::string& name) const {
   if (name == kCompactionWorlds) return compaction.IsOn();
   if (name == kQueueWorlds) return queues.IsOn();
   if (name == kBucketWorlds) return bucket.is_on;
+  if (name == kChainWorlds) return !bucket.chain.empty();
   if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
   return name == kThemeNames[static_cast<size_t>(theme)];
 }

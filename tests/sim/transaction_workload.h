@@ -34,6 +34,7 @@ class TransactionWorkload {
   /// Reads everything once more, and has the whole judged.
   void BeginEnd();
   bool HasEnded() const { return ended_; }
+  const history::TransactionChecker& checker() const { return watch_.checker(); }
 
  private:
   void OnEntry(GroupId group, const server::ClusterMetadata& metadata, const raft::Entry& entry);

@@ -218,6 +218,7 @@ void BackupModel::OnChunk(const server::TopicInfo& topic, PartitionModel& partit
   }
   partition.first_offsets[KeyOf(partition, chunk.id)] = chunk.base_offset;
   ReadChunk(partition, chunk, topic.configs.contains("cleanup.policy"));
+  if (on_chunk_ && !replaces && !command.page) on_chunk_(KeyOf(partition, chunk.id));
 }
 
 void BackupModel::ReadChunk(const PartitionModel& partition, const bucket::Extent& extent,
@@ -247,7 +248,8 @@ void BackupModel::ReadChunk(const PartitionModel& partition, const bucket::Exten
   std::set<int64_t> shown;
   const std::vector<raft::Entry> settled = server::CommittedBatches(records).value();
   for (const raft::Entry& batch : settled) {
-    for (int64_t at = batch.base_offset; at < bucket::EndOf(batch); ++at) shown.insert(at);
+    const auto kept = storage::DecodeRecords(batch.payload.view(), batch.base_offset).value();
+    for (const storage::Record& record : kept) shown.insert(record.offset);
   }
   Report(key, partition, partition.log.JudgeShown(held, shown));
   chunks_[key] = {*footer, keeps_records ? std::move(held.records) : decltype(held.records)()};

@@ -13,11 +13,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "server/bucket/chunk.h"
@@ -65,6 +67,10 @@ class BackupModel {
 
   /// Notes how far the leaders have acknowledged.
   void Sample();
+  /// Hears of each chunk that joins an index with records that the disks hold, and with no page.
+  void SetChunkHook(std::function<void(const std::string& key)> hook) {
+    on_chunk_ = std::move(hook);
+  }
   /// Before the object goes.
   void OnDeleting(const std::string& key);
 
@@ -114,6 +120,7 @@ class BackupModel {
   std::map<GroupId, server::groups::CoordinatorState> coordinators_;
   std::map<std::pair<Position, int64_t>, int64_t> committed_at_;
   std::set<int64_t> producers_;
+  std::function<void(const std::string& key)> on_chunk_;
 };
 
 }  // namespace jangada::sim

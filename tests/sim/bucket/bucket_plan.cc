@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "tests/sim/bucket/chain.h"
 #include "tests/sim/bucket/sim_bucket.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/durations.h"
@@ -30,13 +31,28 @@ void ChooseSizes(Random& random, Swarm* swarm) {
   tuning.upload_bytes = static_cast<size_t>(config.chunk_bytes * LogUniform(random, 1, 16));
   tuning.positions_margin_ms = 2 * swarm->config.raft.election_timeout_ms;
   tuning.owner_silence_ms = 1'000;
+  if (random.Chance(1, 2)) tuning.lagging_ms = LogUniform(random, 2'000, 8'000);
+  if (random.Chance(1, 8)) tuning.longest_pending_ms = LogUniform(random, 3'000, 10'000);
   swarm->bucket.max_latency_us = LogUniform(random, 500, 10 * kMs);
 }
 
+void ChooseChain(Random& random, Swarm* swarm) {
+  swarm->bucket.chain = Chain::Topics(std::min(swarm->nodes, 3));
+  swarm->bucket.chain_think_us = LogUniform(random, 60 * kMs, 300 * kMs);
+  swarm->config.transactions.partitions = static_cast<int64_t>(random.Between(1, 3));
+  if (swarm->groups == 0) swarm->config.groups.partitions = random.Chance(1, 2) ? 1 : 2;
+  // A run has only so many events.
+  swarm->think_us = std::max(swarm->think_us, 150 * kMs);
+  if (swarm->compaction.IsOn()) return;
+  swarm->base.compaction_check_us = LogUniform(random, 100 * kMs, kSecond);
+  swarm->base.min_dirty_bytes = 100;
+}
+
 void ChooseTiering(Random& random, Swarm* swarm) {
-  for (auto* topics : {&swarm->topics, &swarm->transactions.topics, &swarm->queues.topics}) {
+  for (auto* topics :
+       {&swarm->topics, &swarm->transactions.topics, &swarm->queues.topics, &swarm->bucket.chain}) {
     for (TopicPlan& topic : *topics) {
-      if (random.Chance(1, 4)) continue;
+      if (random.Chance(1, 4) || topic.configs.contains("cleanup.policy")) continue;
       const uint64_t limit = random.Below(3);
       if (limit != 0) {
         topic.configs["local.retention.ms"] = std::to_string(LogUniform(random, 100, 3'000));
@@ -76,6 +92,7 @@ void ChooseBucket(Random random, bool faults, Swarm* swarm) {
   BucketPlan& plan = swarm->bucket;
   plan.is_on = true;
   ChooseSizes(random, swarm);
+  if (random.Chance(1, 2)) ChooseChain(random, swarm);
   ChooseTiering(random, swarm);
   // A run has only so many events.
   swarm->think_us = std::max(swarm->think_us, 50 * kMs);
@@ -85,6 +102,7 @@ void ChooseBucket(Random random, bool faults, Swarm* swarm) {
   plan.erases = random.Chance(1, 3);
   plan.uploads_again = random.Chance(1, 4);
   plan.is_slow_at_end = random.Chance(1, 2);
+  plan.loses_objects = random.Chance(1, 3);
   using Restore = BucketPlan::Restore;
   plan.restore = OneOf<Restore>({Restore::kNone, Restore::kAfterDisaster, Restore::kAfterDisaster,
                                  Restore::kAfterShutdown, Restore::kRehearsal},
@@ -101,7 +119,8 @@ std::string DescribeBucket(const Swarm& swarm) {
       " ms, pages of " + std::to_string(plan.tuning.page_extents) + ", deletions after " +
       std::to_string(config.delete_delay_ms) + " ms, erasure within " +
       std::to_string(config.erase_within_hours) + " h" + (plan.erases ? ", erases" : "") +
-      (plan.uploads_again ? ", uploads again" : "") + "; restore: " +
+      (plan.uploads_again ? ", uploads again" : "") +
+      (plan.loses_objects ? ", loses objects" : "") + "; restore: " +
       std::array{"none", "disaster", "shutdown", "rehearsal"}[static_cast<size_t>(plan.restore)] +
       "; tiered:";
   for (const TopicPlan& topic : plan.tiered) out += " " + topic.name;

@@ -7,8 +7,11 @@
 
 #include "base/log.h"
 #include "server/backup/backup_admin.h"
+#include "server/backup/restore_plan.h"
 #include "tests/sim/bucket/archive_reader.h"
+#include "tests/sim/bucket/chain.h"
 #include "tests/sim/bucket/director.h"
+#include "tests/sim/bucket/lost_objects.h"
 #include "tests/sim/bucket/point_watch.h"
 #include "tests/sim/bucket/restore_scene.h"
 
@@ -16,9 +19,14 @@ namespace jangada::sim {
 
 class BucketWorkload::Impl {
  public:
-  Impl(ClientContext& context, Cluster& cluster, Nemesis& nemesis)
-      : context_(context), cluster_(cluster), nemesis_(nemesis) {
+  Impl(ClientContext& context, Cluster& cluster, Nemesis& nemesis,
+       const history::TransactionChecker& transactions)
+      : context_(context),
+        cluster_(cluster),
+        nemesis_(nemesis),
+        points_(context, model_, lost_, {&transactions, &chain_watch_.checker()}) {
     bucket_.SetWriteHook(std::bind_front(&Impl::OnWrite, this));
+    chain_.ReportTo(&chain_watch_);
   }
 
   void Start();
@@ -38,6 +46,7 @@ class BucketWorkload::Impl {
   void Operate();
   void UploadAgain();
   void WriteToChurn();
+  void LoseObjects();
 
   void OnWrite(int client, const std::string& key, const Bytes* contents);
   void Sample();
@@ -58,9 +67,13 @@ class BucketWorkload::Impl {
   Routes routes_{context_, Random(random_.Next())};
   Director director_{cluster_, Random(random_.Next())};
   BackupModel model_{context_, cluster_, nemesis_};
-  PointWatch points_{context_, model_};
+  LostObjects lost_{bucket_, context_.reached, Random(random_.Next())};
+  TransactionWatch chain_watch_{context_, cluster_.checker()};
+  Chain chain_{context_, cluster_, Random(random_.Next())};
+  PointWatch points_;
   ArchiveReader reader_{context_, model_, Random(random_.Next())};
-  RestoreScene scene_{{context_, cluster_, nemesis_, model_, points_}, Random(random_.Next())};
+  RestoreScene scene_{{context_, cluster_, nemesis_, model_, points_, lost_},
+                      Random(random_.Next())};
   int orders_under_way_ = 0;
   bool is_watching_ = true;
 };
@@ -72,11 +85,17 @@ void BucketWorkload::Impl::Start() {
   reader_.Start();
   Operate();
   if (!context_.swarm.transactions.IsOn()) WriteToChurn();  // else transactions do
+  if (!plan_.chain.empty()) chain_.Start();
+  if (plan_.loses_objects) LoseObjects();
   Sample();
   Look();
 }
 
-void BucketWorkload::Impl::Settle() { bucket_.Mend(); }
+void BucketWorkload::Impl::Settle() {
+  bucket_.Mend();
+  model_.SetChunkHook({});
+  chain_.Finish();
+}
 
 // ---- the operator ----
 
@@ -148,6 +167,20 @@ void BucketWorkload::Impl::WriteToChurn() {
   });
 }
 
+void BucketWorkload::Impl::LoseObjects() {
+  Sometime(12 * kSecond, [this] {
+    LoseObjects();
+    const auto backup = model_.metadata().backup;
+    if (backup == nullptr) return;
+    const uint64_t kind = random_.Below(4);
+    if (kind == 0) return lost_.LoseTail(backup->id, backup->generation);
+    if (kind == 1) return lost_.LoseSpareObject(backup->id, backup->generation);
+    model_.SetChunkHook([this, is_done = false](const std::string& key) mutable {
+      if (!std::exchange(is_done, true)) lost_.LoseChunk(key);
+    });
+  });
+}
+
 // ---- watching ----
 
 void BucketWorkload::Impl::OnWrite(int client, const std::string& key, const Bytes* contents) {
@@ -181,8 +214,9 @@ void BucketWorkload::Impl::JudgeMoment(int64_t until_ms) {
   // An erasure takes the earlier moments, up to when it is carried out.
   if (backup == nullptr || (until_ms != INT64_MAX && backup->erase_ms > 0)) return;
   const std::optional<PointWatch::Point> point = points_.Load(bucket_.objects(), until_ms);
-  if (!point) return;
-  points_.Judge(bucket_.objects(), *point);
+  if (!point || points_.NeedsLostObject(*point)) return;
+  points_.Judge(bucket_.objects(), *point,
+                server::backup::PlanOf(*point, point->image, plan_.tuning));
   if (until_ms == INT64_MAX && !nemesis_.IsOver()) scene_.OfferDisaster();
 }
 
@@ -218,6 +252,12 @@ std::string BucketWorkload::Impl::WhyBehind(int64_t date_ms) {
   if (!point || point->query.generation != metadata.backup->generation) return "it has no image";
   if (orders_under_way_ > 0) return "it cannot be taken over";
   if (point->positions_ms < date_ms) return "it is not complete";
+  if (!point->transactions.pending_ms.empty()) return "the watermark does not pass its commits";
+
+  if (points_.NeedsLostObject(*point)) return "it needs a chunk or a tail that is lost";
+  if (point->image_copies < 2) return "a copy of its image is lost";
+  std::string why = lost_.WhyOwnerIsLost(metadata.backup->id, metadata.backup->generation);
+  if (!why.empty()) return why;
   std::map<BackupModel::Position, int64_t> positions;
   for (const auto& [shard, groups] : point->offsets) {
     positions.merge(PointWatch::PositionsIn(groups));
@@ -291,8 +331,10 @@ Status BucketWorkload::Impl::AwaitSweep(int64_t date_ms) {
 
 // ---- BucketWorkload ----
 
-BucketWorkload::BucketWorkload(ClientContext& context, Cluster& cluster, Nemesis& nemesis) {
-  if (context.swarm.bucket.is_on) impl_ = std::make_unique<Impl>(context, cluster, nemesis);
+BucketWorkload::BucketWorkload(ClientContext& context, Cluster& cluster, Nemesis& nemesis,
+                               const history::TransactionChecker& transactions) {
+  if (context.swarm.bucket.is_on)
+    impl_ = std::make_unique<Impl>(context, cluster, nemesis, transactions);
 }
 
 BucketWorkload::~BucketWorkload() = default;

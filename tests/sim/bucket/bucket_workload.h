@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "tests/history/transactions.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/nemesis.h"
@@ -13,7 +14,8 @@ namespace jangada::sim {
 class BucketWorkload {
  public:
   /// Before the first node starts.
-  BucketWorkload(ClientContext& context, Cluster& cluster, Nemesis& nemesis);
+  BucketWorkload(ClientContext& context, Cluster& cluster, Nemesis& nemesis,
+                 const history::TransactionChecker& transactions);
   ~BucketWorkload();
 
   // In this order.

@@ -5,9 +5,12 @@
 
 #include "base/log.h"
 #include "server/backup/point_builder.h"
+#include "server/backup/point_commits.h"
 #include "server/bucket/block.h"
 #include "server/bucket/envelope.h"
 #include "server/controller/records.h"
+#include "tests/sim/bucket/chain_task.h"
+#include "tests/sim/bucket/point_transactions.h"
 
 namespace jangada::sim {
 namespace {
@@ -32,8 +35,9 @@ bucket::DatedKey NameOf(const std::string& key) {
 
 }  // namespace
 
-PointWatch::PointWatch(ClientContext& context, BackupModel& model)
-    : context_(context), model_(model) {
+PointWatch::PointWatch(ClientContext& context, BackupModel& model, const LostObjects& lost,
+                       std::vector<const history::TransactionChecker*> checkers)
+    : context_(context), model_(model), lost_(lost), checkers_(std::move(checkers)) {
   constexpr int64_t kErrorOfWrongClockMs = 2'000;
   const std::vector<Fault>& faults = context.swarm.faults;
   if (std::ranges::find(faults, FaultKind::kWallJump, &Fault::kind) != faults.end()) {
@@ -42,6 +46,7 @@ PointWatch::PointWatch(ClientContext& context, BackupModel& model)
 }
 
 void PointWatch::OnPut(const std::string& key, const Bytes& contents, const Bytes* former) {
+  if (lost_.Has(key)) former = &lost_.OriginalOf(key);
   if (former != nullptr && *former != contents) context_.judge.Fail("object-overwritten", key);
   if (key.find("/tails/") == std::string::npos || tails_.contains(key)) return;
   const bucket::DatedKey name = NameOf(key);
@@ -77,36 +82,59 @@ std::optional<PointWatch::Point> PointWatch::Load(const Objects& objects, int64_
   if (state == nullptr) return std::nullopt;
   for (uint32_t generation = state->generation + 1; generation-- > 0;) {
     const std::string folder = bucket::ImagesFolder(state->id, generation);
-    const auto image = objects.upper_bound(bucket::KeyBefore(folder, until_ms));
-    if (image == objects.end() || !image->first.starts_with(folder)) continue;
-    Point point{.query = {state->id, generation, until_ms, positions_ms}};
-    point.image =
-        server::record::DecodeMetadata(bucket::Unseal(image->second.view(), image->first).value())
-            .value();
-    point.image_ms = NameOf(image->first).date_ms;
-    if (!positions_ms) {
-      Point first = point;
-      AddTails(objects, &first);
-      const int64_t complete_ms = first.complete_ms > 0 ? first.complete_ms : first.newest_ms;
-      point.query.positions_ms =
-          std::max<int64_t>(0, complete_ms - context_.swarm.bucket.tuning.positions_margin_ms);
+    Point bare{.query = {state->id, generation, until_ms, positions_ms}};
+    for (auto image = objects.upper_bound(bucket::KeyBefore(folder, until_ms));
+         image != objects.end() && image->first.starts_with(folder); ++image) {
+      const Result<std::string_view> contents = bucket::Unseal(image->second.view(), image->first);
+      if (bare.image_copies > 0 && NameOf(image->first).date_ms != bare.image_ms) break;
+      if (!contents.ok() || bare.image_copies++ > 0) continue;
+      bare.image = server::record::DecodeMetadata(*contents).value();
+      bare.image_ms = NameOf(image->first).date_ms;
     }
-    AddTails(objects, &point);
-    return point;
+    if (bare.image_copies == 0) continue;
+    for (;;) {
+      Point point = AddTails(objects, bare);
+      if (positions_ms) return point;
+      bare.query.positions_ms = backup::ChoosePositions(point, context_.swarm.bucket.tuning);
+      if (!bare.query.positions_ms) return point;
+    }
   }
   return std::nullopt;
 }
 
-void PointWatch::AddTails(const Objects& objects, Point* point) const {
-  const std::string folder = TailsFolderOf(*point);
-  backup::PointBuilder builder(point);
-  for (auto at = objects.upper_bound(bucket::KeyBefore(folder, point->query.until_ms));
+PointWatch::Point PointWatch::AddTails(const Objects& objects, Point point) const {
+  const std::string folder = TailsFolderOf(point);
+  backup::PointBuilder builder(&point, context_.swarm.bucket.tuning);
+  for (auto at = objects.upper_bound(bucket::KeyBefore(folder, point.query.until_ms));
        at != objects.end() && at->first.starts_with(folder); ++at) {
     const bucket::DatedKey name = NameOf(at->first);
     if (!builder.Needs(name.date_ms)) break;
-    builder.Add({name, std::ssize(at->second)}, tails_.at(at->first).directory);
+    if (lost_.Has(at->first) && at->second != lost_.OriginalOf(at->first)) {
+      builder.AddDamaged(name, at->first);
+    } else {
+      builder.Add({name, std::ssize(at->second)}, tails_.at(at->first).directory);
+    }
   }
   builder.Finish();
+  backup::CommitLedger ledger;
+  for (const backup::BlockPlace& place : point.transactions.blocks) {
+    const std::string_view block = objects.at(place.key).view().substr(
+        static_cast<size_t>(place.range.first), static_cast<size_t>(place.range.size));
+    ledger.Add(backup::DecodeCommits(block, place).value(), point.transactions.watermark);
+  }
+  backup::DropIncompleteCommits(ledger, &point);
+  return point;
+}
+
+bool PointWatch::NeedsLostObject(const Point& point) {
+  const auto is_lost = [this](const Point::Fault& fault) { return lost_.Has(fault.key); };
+  if (lost_.HasTailOf(point) || std::ranges::any_of(point.faults, is_lost)) return true;
+  return std::ranges::any_of(point.partitions, [this](const auto& one) {
+    const server::PartitionBackup& backup = *one.second.backup;
+    return std::ranges::any_of(
+        model_.Named(model_.Of(one.first), backup.chunks.index(), backup.log_start_offset),
+        [this](const auto& chunk) { return lost_.Has(chunk.first); });
+  });
 }
 
 std::map<BackupModel::Position, int64_t> PointWatch::PositionsIn(
@@ -134,8 +162,10 @@ void PointWatch::Fail(const char* rule, const Point& point, GroupId group,
                                 std::to_string(group.value()) + ": " + what);
 }
 
-void PointWatch::Judge(const Objects& objects, const Point& point) {
+void PointWatch::Judge(const Objects& objects, const Point& point, const v1::RestorePlan& plan) {
   context_.reached.Count(Rare::kPointJudged);
+  if (point.earliest_complete_ms < point.complete_ms)
+    context_.reached.Count(Rare::kPartitionBehind);
   for (const Point::Fault& fault : point.faults) {
     Fail("point-damaged", point, GroupId(), fault.key + " " + fault.what);
   }
@@ -155,9 +185,28 @@ void PointWatch::Judge(const Objects& objects, const Point& point) {
   }
   for (const auto& [shard, groups] : point.offsets) {
     for (const auto& [position, offset] : PositionsIn(groups)) {
+      const std::string& group = std::get<0>(position);
+      if (point.transactions.exact_groups.contains(group)) continue;  // see JudgeTransactions
       JudgePosition(point, shard, model_.CommittedAt(position, offset),
-                    "offset " + std::to_string(offset) + " of " + std::get<0>(position));
+                    "offset " + std::to_string(offset) + " of " + group);
     }
+  }
+  if (!context_.world.stopped()) JudgeTransactions(point, plan);
+}
+
+void PointWatch::JudgeTransactions(const Point& point, const v1::RestorePlan& plan) {
+  if (plan.aborted_transactions() > 0) context_.reached.Count(Rare::kCommitDropped);
+  if (!plan.tears().empty()) context_.reached.Count(Rare::kTearNamed);
+  const history::RestoredLogs logs = RestoredLogsOf(point, plan, model_);
+  for (const history::TransactionChecker* checker : checkers_) {
+    if (const auto anomaly = checker->JudgeRestore(logs)) {
+      Fail(anomaly->name.c_str(), point, GroupId(), anomaly->what);
+    }
+  }
+  if (point.transactions.watermark.forced_ms > 0) return;
+  for (const auto& [group, input] : point.transactions.lost_inputs) {
+    if (group == kBookingGroup)
+      Fail("input-purged", point, input, "its plan says: " + plan.tears(0));
   }
 }
 
@@ -173,6 +222,12 @@ void PointWatch::JudgeRecords(const Objects& objects, const Point& point, GroupI
   }
   if (backup.log_start_offset > model.log.points().log_start) {
     return fail("point-incomplete", "it starts at " + std::to_string(backup.log_start_offset));
+  }
+  for (const storage::AbortedTransaction& dropped : backup.dropped) {
+    if (dropped.first_offset >= backup.clean_point) continue;
+    return fail("cleaned-too-far", "the dropped record at offset " +
+                                       std::to_string(dropped.first_offset) +
+                                       " has replaced a value");
   }
   Excerpt held{.from = backup.log_start_offset, .to = backup.log_start_offset};
   for (const auto& [key, extent] : model_.Named(model, backup.chunks.index(), held.from)) {

@@ -1,5 +1,6 @@
 #include "tests/sim/bucket/restore_scene.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -38,22 +39,30 @@ Status RestoreScene::Play() {
   const std::optional<PointWatch::Point> point =
       original_.points.Load(bucket_.objects(), plan.until_ms(), plan.positions_ms());
   CHECK(point.has_value());
-  original_.points.Judge(bucket_.objects(), *point);
+  original_.points.Judge(bucket_.objects(), *point, plan);
   TRY(Restore(plan));
   has_new_owner_ = !rehearses;
   if (kind_ == BucketPlan::Restore::kAfterShutdown) original_.nemesis.HealAllBut({});
   TRY(JudgeRestoredState({*cluster_, *director_, original_.model, *point}));
   original_.context.reached.Count(Rare::kClusterRestored);
-  return rehearses ? Status() : GoOnAsOwner();
+  TRY(RunChain(plan));
+  if (rehearses) return {};
+  TRY(GoOnAsOwner());
+  return AwaitWholeTransactions();
 }
 
 void RestoreScene::EndOriginal() {
   const std::vector<NodeId> all = original_.cluster.ids();
   original_.nemesis.HealAllBut({all.begin(), all.end()});
   Director(original_.cluster, random_).RunFor(100 * kMs);  // for the writes under way
-  if (disaster_ms_ == 0) return;
-  log::Warn("==== the bucket is again as it was at {} ms", disaster_ms_ - NodeClock::kEpochMs);
-  bucket_.objects() = at_disaster_;
+  if (disaster_ms_ > 0) {
+    log::Warn("==== the bucket is again as it was at {} ms", disaster_ms_ - NodeClock::kEpochMs);
+    bucket_.objects() = at_disaster_;
+  }
+  const auto point = original_.points.Load(bucket_.objects(), INT64_MAX);
+  if (point && original_.context.swarm.bucket.loses_objects) {
+    original_.lost.LoseSpareObject(point->query.backup, point->query.generation);
+  }
 }
 
 Status RestoreScene::FoundCluster() {
@@ -94,7 +103,8 @@ Result<v1::RestorePlan> RestoreScene::Plan() {
     request.set_until_ms(disaster_ms_ - static_cast<int64_t>(random_.Below(kept_ms + 1)));
     // The backup may be younger, or erased since.
     Result<v1::RestorePlan> earlier = director_->Ask(NodeId(1), plan);
-    if (earlier.ok()) return earlier;
+    const auto point = original_.points.Load(bucket_.objects(), request.until_ms());
+    if (earlier.ok() && point && !original_.points.NeedsLostObject(*point)) return earlier;
   }
   request.clear_until_ms();
   return director_->Insist(plan);
@@ -141,6 +151,38 @@ void RestoreScene::Disturb(int times) {
     node.Crash(/*power=*/way == 2);
     world_.After(for_us, [&node] { CHECK(node.Start()); });
   });
+}
+
+Status RestoreScene::RunChain(const v1::RestorePlan& plan) {
+  size_t whole = 0;
+  for (const v1::RestorePlan::Topic& topic : plan.topics()) {
+    if (!swarm_.bucket.IsInChain(topic.name())) continue;
+    if (std::ranges::none_of(topic.partitions(), &v1::RestorePlan::Partition::may_tear)) ++whole;
+  }
+  if (whole == 0 || whole < swarm_.bucket.chain.size()) return {};
+  const ClientContext& former = original_.context;
+  clients_.emplace(ClientContext{world_,
+                                 cluster_->client_network(),
+                                 former.recorder,
+                                 former.judge,
+                                 former.reached,
+                                 swarm_,
+                                 {},
+                                 {}});
+  return chain_.emplace(*clients_, *cluster_, Random(random_.Next())).RunToEnd(*director_);
+}
+
+/// Nobody writes any more, so a second restore would keep every transaction.
+Status RestoreScene::AwaitWholeTransactions() {
+  return director_->Await(
+      [this]() -> std::string {
+        const auto plan = director_->Insist<v1::RestorePlan>([](SimNode& node, auto reply) {
+          node.services().backup().PlanRestore({}, std::move(reply));
+        });
+        if (!plan.ok()) return plan.error().message;
+        return plan->aborted_transactions() == 0 ? "" : "a second restore would abort transactions";
+      },
+      2 * kSecond);
 }
 
 Status RestoreScene::GoOnAsOwner() {

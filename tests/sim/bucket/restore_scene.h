@@ -2,12 +2,12 @@
 // it, while its nodes are killed and the bucket fails, and is then judged (restored_state.h). By
 // BucketPlan::Restore:
 //
-//   kAfterDisaster  from the bucket as it was at some moment of the faults: all disks were lost
-//   then kAfterShutdown  the original is switched off, and starts again later; it must write
+//   kAfterDisaster  from the bucket as it was at some moment of the faults, when all disks were
+//   lost kAfterShutdown  the original is switched off, and starts again later; it must write
 //   nothing kRehearsal      beside the running original; the new cluster must write nothing
 //
-// A cluster that has taken the backup over must complete it, sweep it, and find it sound.
-// One thread.
+// The programs of chain.h then run to their end. A cluster that has taken the backup over must
+// complete it, sweep it, and find it sound. One thread.
 #pragma once
 
 #include <memory>
@@ -15,6 +15,7 @@
 #include <string>
 
 #include "jangada/v1/backup.pb.h"
+#include "tests/sim/bucket/chain.h"
 #include "tests/sim/bucket/director.h"
 #include "tests/sim/bucket/point_watch.h"
 
@@ -31,6 +32,7 @@ class RestoreScene {
     Nemesis& nemesis;
     BackupModel& model;
     PointWatch& points;
+    LostObjects& lost;
   };
 
   RestoreScene(const Original& original, Random random) : original_(original), random_(random) {}
@@ -47,7 +49,9 @@ class RestoreScene {
   Result<v1::RestorePlan> Plan();
   Status Restore(const v1::RestorePlan& plan);
   void Disturb(int times);
+  Status RunChain(const v1::RestorePlan& plan);
   Status GoOnAsOwner();
+  Status AwaitWholeTransactions();
 
   const Original original_;
   World& world_ = original_.cluster.world();
@@ -64,6 +68,8 @@ class RestoreScene {
   Swarm swarm_;  // of the new cluster
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<Director> director_;
+  std::optional<ClientContext> clients_;
+  std::optional<Chain> chain_;
 };
 
 }  // namespace jangada::sim

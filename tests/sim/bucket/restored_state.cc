@@ -8,6 +8,7 @@
 #include "server/broker/group_broker.h"
 #include "server/cluster/queue_set.h"
 #include "server/partition/visible_batches.h"
+#include "tests/sim/bucket/point_transactions.h"
 #include "tests/sim/routes.h"
 
 namespace jangada::sim {
@@ -28,6 +29,8 @@ class RestoredPartition {
     if (restored_.point.partitions.at(former_).last_piece_ms > 0) {
       restored_.cluster.reached().Count(Rare::kTailsReplayed);
     }
+    if (backup_.FirstDroppedInChunks())
+      restored_.cluster.reached().Count(Rare::kIndexCutForRestore);
     TRY(Read());
     TRY(JudgeRecords());
     TRY(JudgeSearch());
@@ -60,10 +63,7 @@ class RestoredPartition {
     start_ = start.offset;
     return {};
   }
-  /// Else the restore has aborted its transaction, or may have.
-  bool IsOwed(int64_t offset) const {
-    return log_.IsCommitted(offset) && log_.MarkerOf(offset) < end_;
-  }
+  bool IsOwed(int64_t offset) const { return IsRestoredAsCommitted(log_, backup_, offset); }
 
   Status Read();
   Status JudgeRecords();
@@ -120,6 +120,11 @@ Status RestoredPartition::JudgeRecords() {
     const bool is_shown = shown != shown_.end();
     if (is_shown && shown->second != written) return Wrong(offset, "holds another record");
     if (is_shown && !log_.IsCommitted(offset)) return Wrong(offset, "was never committed");
+    // A commit that the watermark has passed by force may have its marker beyond the end.
+    const bool may_be_shown =
+        IsOwed(offset) ||
+        (restored_.point.transactions.watermark.forced_ms > 0 && log_.MarkerOf(offset) >= end_);
+    if (is_shown && !may_be_shown) return Wrong(offset, "belongs to a transaction that is dropped");
     if (!is_shown && !IsOwed(offset)) continue;
     if (!topic_.compacts) {
       if (!is_shown) return Wrong(offset, "is lost");
