@@ -8,6 +8,7 @@ from typing import Any
 from tests.fixture.backups import await_upload, now_ms
 from tests.lived_in.cluster import LivedInCluster
 from tests.lived_in.feature import expect_equal, expect_no_findings
+from tests.lived_in.procedures import restart
 
 MOST_LOST_SECONDS = 30
 MARKER_SECONDS = 2  # from the answer to a commit until its partitions have their markers, on busy cores
@@ -18,6 +19,8 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
     """The producers keep running, and `on_empty` is called just before the restore. Returns how many seconds the plan
     says are lost: the next comparison demands all earlier records."""
     plan_file = str(cluster.folder / "plan.json")
+    for node in cluster.members:  # nodes that start together upload in step, which hides torn transactions
+        restart(cluster, node)
     for feature in cluster.features:
         feature.on_positions_kept()
     kept_ms = now_ms()
@@ -32,7 +35,7 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
         plan = cluster.json("cluster", "restore", "--save", plan_file)
         _check_plan(plan, max(promised_ms, killed_ms - 1000 * (MOST_LOST_SECONDS - MARKER_SECONDS)), kept_ms)
         lost_seconds: float = (killed_ms - plan["complete_ms"]) / 1000
-        cluster.accept_loss(killed_at - lost_seconds, tears_transactions=True, marker_seconds=MARKER_SECONDS)
+        cluster.accept_loss(killed_at - lost_seconds, marker_seconds=MARKER_SECONDS)
         on_empty()
         cluster.do("cluster", "restore", "--apply", plan_file, "--force")  # the owner wrote within the last minute
         cluster.await_caught_up()
@@ -47,7 +50,8 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
 def _check_plan(plan: Any, least_complete_ms: int, kept_ms: int) -> None:
     missing = [f"{topic['name']}/{one['partition']} lacks {one['missing']}"
                for topic in plan["topics"] for one in topic["partitions"] if one["missing"]]
-    expect_equal(missing + plan["warnings"], [], "the plan's warnings")
+    tears = [tear for tear in plan["tears"] if not tear.endswith("since they are in the trash")]
+    expect_equal(missing + plan["warnings"] + tears, [], "the plan's warnings")
     if plan["complete_ms"] < least_complete_ms:
         raise AssertionError(f"the backup is complete up to {least_complete_ms - plan['complete_ms']} ms too early")
     if plan["repeats_from_ms"] < kept_ms:

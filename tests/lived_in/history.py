@@ -79,6 +79,7 @@ class History:
         self.topics: dict[str, Topic] = {}
         self.writes: dict[int, Write] = {}
         self.lost_at: float | None = None  # by time.monotonic: when a loss was accepted, until the next comparison
+        self.may_have_torn = False  # whether that loss may have torn transactions
 
     def add(self, producer: str, topic: str, partition: int, key: bytes | None, value: bytes | None,
             transaction: Outcome | None = None) -> Write:
@@ -100,6 +101,7 @@ class History:
         A transaction whose decision is lost is safe only with its markers, `marker_seconds` after its answer.
         """
         self.lost_at = time.monotonic()
+        self.may_have_torn = tears_transactions
         for write in list(self.writes.values()):
             outcome = write.outcome
             safe_before = since - marker_seconds if outcome.is_transaction else since

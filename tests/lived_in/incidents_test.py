@@ -146,6 +146,8 @@ class IncidentsTest(ProcedureCase):
         cluster = self.cluster
         plan = str(cluster.folder / "plan.json")
         with cluster.consumers_stopped():
+            self.bucket.set_faults(away=True, only=["put"])  # else the records are repaired from the backup
+            self.addCleanup(self.bucket.set_faults)
             lost = self.write_rotting_records()
             cluster.await_caught_up()
             cluster.stop()
@@ -162,6 +164,7 @@ class IncidentsTest(ProcedureCase):
                                    for offset in range(one["range"]["base_offset"], one["range"]["end_offset"])],
                                   [(one.topic, one.offset) for one in lost])
             cluster.do("recover", "--apply", plan)
+            self.bucket.set_faults()
             for write in lost:
                 write.outcome = Outcome(Fate.ABORTED)  # the comparison demands all other records, and none of these
         cluster.do("topic", "compact", PRICES, "--wait")

@@ -24,6 +24,7 @@ class ProcedureCase(unittest.TestCase):
     three replicas of everything. After a failure the next test gets a new one."""
 
     _shared: ClassVar[LivedInCluster | None] = None
+    bucket: ClassVar[StandIn]
     cluster: LivedInCluster
 
     @classmethod
@@ -33,8 +34,8 @@ class ProcedureCase(unittest.TestCase):
     @classmethod
     def new_bucket(cls) -> list[str]:
         """The settings with which nodes use it."""
-        bucket = cls.enterClassContext(StandIn())
-        return [*bucket.for_nodes().settings, *BUCKET_INTERVALS]
+        cls.bucket = cls.enterClassContext(StandIn())
+        return [*cls.bucket.for_nodes().settings, *BUCKET_INTERVALS]
 
     @classmethod
     def tearDownClass(cls) -> None:

@@ -82,7 +82,7 @@ class Invoicer:
 class ExactlyOnce(Feature):
     def build(self) -> None:
         self._kept: set[int | None] | None = None  # orders whose invoicing survives the next loss
-        self._in_doubt: set[int | None] = set()  # a restore may have lost these, or had them invoiced again
+        self._in_doubt: set[int | None] = set()  # a loss that tears may have had these invoiced again
         self.cluster.do("topic", "create", INVOICES, "--partitions", "1")
         self.cluster.consumers.append(ClientThread(NAME, lambda: Invoicer(self.cluster.connection()), Invoicer.step))
 
@@ -93,7 +93,7 @@ class ExactlyOnce(Feature):
         self._kept = set(self._invoices())
 
     def on_records_lost(self) -> None:
-        if self._kept is not None:
+        if self._kept is not None and self.cluster.history.may_have_torn:
             self._in_doubt |= set(self.cluster.history.writes) - self._kept
         self._kept = None
 
