@@ -22,14 +22,18 @@ class Judgement {
   CommitFates Run() {
     for (const auto& [group, log] : logs_) Gather(group, log);
     for (auto& [stamp, transaction] : transactions_) {
-      if (!IsWhole(transaction)) Drop(&transaction);
+      FindLackingParts(stamp, &transaction);
       AddInputs(&transaction);
     }
-    for (const auto& [input, readers] : readers_) {
-      const LogEnd end = ends_(input).value_or(LogEnd());
-      DropReadersBeyond(input, std::min(end.end_offset, end.stable_offset));
+    std::multimap<int64_t, GroupId> by_first_lack;
+    for (const auto& [group, transactions] : lacking_) {
+      const auto date_of = [](const Transaction* one) { return one->fate.date_ms; };
+      by_first_lack.emplace(date_of(std::ranges::min(transactions, {}, date_of)), group);
     }
-    Spread();
+    for (const auto& [since_ms, group] : by_first_lack) {
+      for (Transaction* transaction : lacking_.at(group)) Drop(transaction);
+      Spread(since_ms);
+    }
     CommitFates fates;
     for (const auto& [stamp, transaction] : transactions_) fates[stamp] = transaction.fate;
     return fates;
@@ -68,14 +72,18 @@ class Judgement {
     last = next;
   }
 
-  bool IsWhole(const Transaction& transaction) const {
-    if (transaction.decision == nullptr) return false;
-    return std::ranges::all_of(transaction.decision->participants(), [&](uint64_t participant) {
-      const std::optional<LogEnd> end = ends_(GroupId(participant));
-      const auto part = transaction.parts.find(GroupId(participant));
-      return !end ||
-             (part != transaction.parts.end() && part->second->marker_offset() < end->end_offset);
-    });
+  void FindLackingParts(const CommitStamp& stamp, Transaction* transaction) {
+    if (transaction->decision == nullptr)
+      return lacking_[GroupId(stamp.coordinator)].push_back(transaction);
+    for (const uint64_t participant : transaction->decision->participants()) {
+      const GroupId group(participant);
+      const std::optional<LogEnd> end = ends_(group);
+      if (!end) continue;
+      const auto part = transaction->parts.find(group);
+      const bool is_uploaded =
+          part != transaction->parts.end() && part->second->marker_offset() < end->end_offset;
+      if (!is_uploaded) lacking_[group].push_back(transaction);
+    }
   }
 
   void AddInputs(Transaction* transaction) {
@@ -87,7 +95,10 @@ class Judgement {
         // A program may commit any number. One that the log had not reached stands for no input.
         const bool is_made_up = change.offset() > end->end_offset &&
                                 end->complete_ms - kSurelyUploadedMs > transaction->fate.date_ms;
-        if (!is_made_up) readers_[input].emplace(change.offset(), transaction);
+        if (is_made_up) continue;
+        readers_[input].emplace(change.offset(), transaction);
+        if (change.offset() > std::min(end->end_offset, end->stable_offset))
+          lacking_[input].push_back(transaction);
       }
     }
   }
@@ -106,10 +117,11 @@ class Judgement {
     }
   }
 
-  void Spread() {
+  void Spread(int64_t lacking_since_ms) {
     while (!to_spread_.empty()) {
-      const Transaction& dropped = *to_spread_.back();
+      Transaction& dropped = *to_spread_.back();
       to_spread_.pop_back();
+      dropped.fate.lacking_since_ms = lacking_since_ms;
       for (Transaction* successor : dropped.successors) Drop(successor);
       for (const auto& [group, part] : dropped.parts) {
         if (part->first_offset() >= 0) DropReadersBeyond(group, part->first_offset());
@@ -121,6 +133,8 @@ class Judgement {
   const LogEnds& ends_;
   std::map<CommitStamp, Transaction> transactions_;
   std::map<GroupId, std::multimap<int64_t, Transaction*>> readers_;  // by their committed offsets
+  std::map<GroupId, std::vector<Transaction*>>
+      lacking_;  // by the log that lacks their part or input
   std::vector<Transaction*> to_spread_;
 };
 

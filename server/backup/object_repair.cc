@@ -40,11 +40,15 @@ ObjectRepair::ObjectRepair(const Context& context)
 void ObjectRepair::OnChecked(const v1::Verification& check) {
   const std::set<std::string> before = std::exchange(suspects_, {});
   for (const v1::Verification::Fault& fault : check.faults()) suspects_.insert(fault.key());
-  fault_count_ = check.fault_count();
-  if (fault_count_ == 0) {
+  finding_.clear();
+  if (check.faults().empty()) {
     if (!before.empty()) bucket::EndDamageTrouble();
     return;
   }
+  finding_ = check.faults(0).key() + " " + check.faults(0).what();
+  if (check.fault_count() > 1)
+    finding_ += ", and " + std::to_string(check.fault_count() - 1) + " more";
+  bucket::NoteTrouble({ErrorCode::kDataCorrupt, finding_});
   if (!std::ranges::includes(before, suspects_)) backoff_.Reset();
   check_at_us_ = context_.executor.NowUs() + backoff_.NextUs();
   if (context_.bucket.ownership() != bucket::Ownership::kOwner ||
@@ -57,9 +61,8 @@ void ObjectRepair::OnChecked(const v1::Verification& check) {
 }
 
 void ObjectRepair::Poll() {
-  if (fault_count_ == 0) return;
-  bucket::NoteTrouble(
-      {ErrorCode::kDataCorrupt, "the last check found " + std::to_string(fault_count_)});
+  if (finding_.empty()) return;
+  bucket::NoteTrouble({ErrorCode::kDataCorrupt, finding_});
   if (checking_.is_set() || context_.executor.NowUs() < check_at_us_) return;
   const auto check = std::make_shared<v1::Verification>();
   CheckNewestMoment(context_, {.suspects = suspects_}, check,

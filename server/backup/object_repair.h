@@ -32,7 +32,7 @@ class ObjectRepair {
   const Context& context_;
 
   std::set<std::string> suspects_;
-  int64_t fault_count_ = 0;
+  std::string finding_;  // of the last check, for the operator; empty: it found no fault
   BusyMark checking_;
   Backoff backoff_;
   int64_t check_at_us_ = 0;

@@ -4,9 +4,11 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "base/printable.h"
+#include "server/backup/offset_notes.h"
 #include "server/backup/point_builder.h"
 #include "server/cluster/feature_level.h"
 #include "server/cluster/queue_set.h"
@@ -51,7 +53,8 @@ std::string WhyAnyMayTear(const RestorePoint& point) {
   });
   if (!has_late_offsets) return "";
   return "transactions may be torn from their offsets, since the cluster could not make sure that "
-         "they are whole: it had just begun the backup, was recovered, or had uploads far behind";
+         "they are whole: it had just finalized an upgrade or begun the backup, was recovered, or "
+         "had uploads far behind";
 }
 
 /// How the sentence "transactions in these partitions may be torn, since ..." ends; or nullptr.
@@ -67,8 +70,8 @@ const char* WhyMayTear(const RestorePoint& point, const TopicInfo& topic, GroupI
   }
   const int64_t forced_ms = point.transactions.watermark.forced_ms;
   if (forced_ms == 0 || partition.complete_ms - kMarkersMs >= forced_ms) return nullptr;
-  return "the cluster could not make sure that they are whole there: it had just begun the backup, "
-         "was recovered, or had uploads far behind";
+  return "the cluster could not make sure that they are whole there: it had just finalized an "
+         "upgrade or begun the backup, was recovered, or had uploads far behind";
 }
 
 // ---- groups and queues ----
@@ -82,6 +85,38 @@ std::string WhyPositionsAreEarly(const RestorePoint& point, const bucket::Tuning
   return std::ranges::binary_search(point.transactions.dropped_ms, date_ms)
              ? "a transaction of that time is aborted"
              : "that date was chosen";
+}
+
+/// The partitions in which the group has an offset.
+std::set<std::pair<Uuid, int32_t>> PartitionsOf(const TailDirectory::ConsumerGroup& group) {
+  std::set<std::pair<Uuid, int32_t>> partitions;
+  const Result<groups::CommitCommand> offsets = DecodeOffsets(group);
+  if (!offsets.ok()) return partitions;
+  for (const auto& [name, topic] : offsets->topics) {
+    for (const auto& [partition, offset] : topic.partitions)
+      partitions.emplace(topic.topic_id, partition);
+  }
+  return partitions;
+}
+
+/// Where such a group had begun is not known, so no offset can be made up for it.
+void WarnOfYoungGroups(const RestorePoint& point, v1::RestorePlan* plan) {
+  std::vector<std::string> names;
+  for (const auto& [shard, groups] : point.newest_offsets) {
+    const auto restored = point.offsets.find(shard);
+    for (const auto& [name, newest] : groups) {
+      std::set<std::pair<Uuid, int32_t>> kept;
+      if (restored != point.offsets.end() && restored->second.contains(name)) {
+        kept = PartitionsOf(restored->second.at(name));
+      }
+      if (!std::ranges::includes(kept, PartitionsOf(newest))) names.push_back(Printable(name));
+    }
+  }
+  if (names.empty()) return;
+  plan->add_warnings("the groups " + Listed(names) +
+                     " committed their first offset in some partitions after the time from which "
+                     "they go on. There they begin as auto.offset.reset says, and `latest` skips "
+                     "records: first place them with `jangada group reset-offsets`");
 }
 
 class RepeatList {
@@ -173,12 +208,13 @@ void AddTears(const RestorePoint& point, v1::RestorePlan* plan) {
   }
   if (readers.empty()) return;
   plan->add_tears(
-      "groups with transactions go on before records that were deleted, so what they "
-      "made of those may be missing: " +
+      "groups with transactions must read records again that were deleted, so what they made of "
+      "those may be missing: " +
       Listed(readers));
 }
 
 void AddRepeats(const RestorePoint& point, const bucket::Tuning& tuning, v1::RestorePlan* plan) {
+  WarnOfYoungGroups(point, plan);
   RepeatList list(point, tuning, plan);
   for (const auto& [shard, groups] : point.offsets) {
     for (const auto& [name, group] : groups) {

@@ -46,11 +46,14 @@ std::optional<int64_t> ChoosePositions(const RestorePoint& point, const bucket::
   const bool is_earliest = point.query.takes_earliest_positions;
   int64_t date_ms = is_earliest ? point.earliest_complete_ms : point.complete_ms;
   if (date_ms == 0) date_ms = point.newest_ms;
-  const std::vector<int64_t>& commits_ms =
-      is_earliest ? point.transactions.pending_ms : point.transactions.dropped_ms;
-  const auto recent =
-      std::ranges::lower_bound(commits_ms, point.latest_complete_ms - tuning.lagging_ms);
-  if (recent != commits_ms.end()) date_ms = std::min(date_ms, *recent);
+  const int64_t recent_ms = point.latest_complete_ms - tuning.lagging_ms;
+  const std::vector<int64_t>& pending_ms = point.transactions.pending_ms;
+  const auto pending = std::ranges::lower_bound(pending_ms, recent_ms);
+  if (is_earliest && pending != pending_ms.end()) date_ms = std::min(date_ms, *pending);
+  // Commits that are dropped for a log that is far behind count as little as that log does.
+  for (const auto& [lacking_since_ms, first_ms] : point.transactions.first_dropped_ms) {
+    if (std::min(lacking_since_ms, first_ms) >= recent_ms) date_ms = std::min(date_ms, first_ms);
+  }
   date_ms = std::max<int64_t>(0, date_ms - tuning.positions_margin_ms);
   // A commit is mostly decided a moment before its marker misses a tail. The margin covers it.
   const int64_t tolerated_ms = is_earliest ? 0 : tuning.positions_margin_ms / 4;
@@ -312,7 +315,12 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
 void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later) {
   const auto found = groups_.find(GroupId(note.group()));
   if (found == groups_.end() || found->second.position.has_all_offsets) return;
-  if (is_later && !note.all()) return;
+  if (is_later) {
+    for (const TailDirectory::ConsumerGroup& group : note.groups()) {
+      point_.newest_offsets[found->first].try_emplace(group.name(), group);
+    }
+    if (!note.all()) return;
+  }
   ConsumerGroups& groups = (is_later ? later_offsets_ : point_.offsets)[found->first];
   if (is_later) groups.clear();
   for (const TailDirectory::ConsumerGroup& group : note.groups())
@@ -423,6 +431,7 @@ void PointBuilder::Finish() {
     point_.floor_ms = std::min(point_.floor_ms, oldest_ms_);
   }
   point_.reaches_floor = point_.newest_ms > 0 && oldest_ms_ <= point_.floor_ms;
+  point_.positions_are_swept = oldest_ms_ > positions_ms_ && !expected_.empty();
   if (wants_all_) FindLostTails();
   std::ranges::reverse(point_.tails);
 }

@@ -21,10 +21,6 @@ namespace {
 /// Beyond so many damaged ones in a row, no older image is tried.
 constexpr int32_t kImagesToTry = 16;
 
-bool IsDamage(const Error& error) {
-  return error.code == ErrorCode::kDataCorrupt || error.code == ErrorCode::kNotFound;
-}
-
 std::optional<int64_t> DateOf(const std::string& key) {
   const std::optional<bucket::DatedKey> name = bucket::DatedKey::Parse(key);
   return name ? std::optional(name->date_ms) : std::nullopt;

@@ -12,7 +12,12 @@ namespace jangada::server::backup {
 
 using PointPtr = std::shared_ptr<const RestorePoint>;
 
-/// kNotFound: the generation has no image up to that date.
+/// An object is missing or damaged, so asking again would not help.
+inline bool IsDamage(const Error& error) {
+  return error.code == ErrorCode::kDataCorrupt || error.code == ErrorCode::kNotFound;
+}
+
+/// kNotFound: the generation has no image up to that date. kDataCorrupt: it has no sound one.
 void LoadPoint(const Context& context, const PointQuery& query, Callback<Result<PointPtr>> done);
 /// The same from the last generation, up to the query's, that had an image by that date.
 void LoadLatestPoint(const Context& context, const PointQuery& query,

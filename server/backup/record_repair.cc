@@ -17,11 +17,7 @@ constexpr size_t kRepairReadBytes = 1 << 20;
 constexpr int64_t kLongestPauseRounds = 120;
 
 /// A damaged object only means that there is no copy.
-Status UnlessDamage(const Error& error) {
-  const bool is_damage =
-      error.code == ErrorCode::kDataCorrupt || error.code == ErrorCode::kNotFound;
-  return is_damage ? Status() : Status(error);
-}
+Status UnlessDamage(const Error& error) { return IsDamage(error) ? Status() : Status(error); }
 
 }  // namespace
 

@@ -82,6 +82,8 @@ struct RestorePoint {
     // The rest is filled in by DropIncompleteCommits. Dates are those of commits, and ascend.
     std::vector<int64_t> pending_ms = {};
     std::vector<int64_t> dropped_ms = {};
+    /// For each date from which a log lacks something, the first commit that is dropped for it.
+    std::map<int64_t, int64_t> first_dropped_ms = {};
     /// The groups that go on from their last kept commit, whatever `positions_ms` is. Each has the
     /// date of its first dropped one, or else INT64_MAX.
     std::map<std::string, int64_t> exact_groups = {};
@@ -104,13 +106,16 @@ struct RestorePoint {
   int64_t earliest_complete_ms = 0;
   int64_t complete_ms = 0;  // the earliest, but for those that are behind
   int64_t positions_ms = 0;
-  int64_t repeats_from_ms = 0;  // the oldest tail that gives a group's positions
-  int64_t floor_ms = 0;         // no older tail is needed
-  bool reaches_floor = false;   // and the sweep has taken none that is
+  int64_t repeats_from_ms = 0;       // the oldest tail that gives a group's positions
+  int64_t floor_ms = 0;              // no older tail is needed
+  bool reaches_floor = false;        // and the sweep has taken none that is
+  bool positions_are_swept = false;  // the tails from before positions_ms are gone
   int64_t erased_ms = 0;
   uint64_t max_term = 0;
   std::map<GroupId, PartitionPoint> partitions = {};
   std::map<GroupId, ConsumerGroups> offsets = {};
+  std::map<GroupId, ConsumerGroups> newest_offsets =
+      {};  // those that tails behind positions_ms have
   std::map<GroupId, Positions> positions = {};
   Transactions transactions = {};
   std::map<NodeId, int64_t> last_tails = {};

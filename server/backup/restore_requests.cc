@@ -94,6 +94,7 @@ Status CheckReachesBack(const Result<PointPtr>& point, const v1::PlanRestoreRequ
       point.ok() ? !(*point)->reaches_floor : point.error().code == ErrorCode::kNotFound;
   if (is_gone && (request.until_ms() > 0 || request.positions_ms() > 0)) return DoesNotReachBack();
   if (!point.ok()) return point.error();
+  if (request.positions_ms() > 0 && (*point)->positions_are_swept) return DoesNotReachBack();
   if (request.positions_ms() <= (*point)->complete_ms) return {};
   return Invalid(
       "groups and queues cannot go on from a time after that up to which the backup is complete, "

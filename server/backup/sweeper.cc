@@ -109,7 +109,12 @@ void Sweeper::FindOldestKept(Sweep& sweep, const Next& next) {
   }
   if (!sweep.is_due) return next.SkipRest();
   const int64_t kept_from_ms = newest.query.until_ms - context_.bucket.config().delete_delay_ms;
-  LoadPoint(context_, MomentOf(sweep.backup, kept_from_ms), next.IntoIfFound(sweep.oldest_kept));
+  LoadPoint(context_, MomentOf(sweep.backup, kept_from_ms),
+            [&sweep, next](const Result<PointPtr>& oldest) {
+              // Without that moment's image the sweep only checks, until it keeps a later one.
+              oldest.ok() || !IsDamage(oldest.error()) ? next.Into(sweep.oldest_kept)(oldest)
+                                                       : next();
+            });
 }
 
 void Sweeper::ConfirmGeneration(const Sweep& sweep, const Next& next) {

@@ -21,6 +21,13 @@ std::optional<RestorePoint::Fault> FindLostImage(const RestorePoint& point, int6
                              "lacks the image with the newest topics"};
 }
 
+void AddLackOfImages(const PointQuery& query, v1::Verification* progress) {
+  progress->set_fault_count(1);
+  v1::Verification::Fault* fault = progress->add_faults();
+  fault->set_key(bucket::ImagesFolder(query.backup, query.generation));
+  fault->set_what("has no sound image, so nothing can be restored");
+}
+
 }  // namespace
 
 void CheckNewestMoment(const Context& context, BucketWalk::Options options,
@@ -37,9 +44,15 @@ void CheckNewestMoment(const Context& context, BucketWalk::Options options,
       .Then([&context](Found& found, const Next& next) {
         FindLastGeneration(context, found.query.backup, next.Into(found.query.generation));
       })
-      .Then([&context](Found& found, const Next& next) {
+      .Then([&context, progress](Found& found, const Next& next) {
         found.query.until_ms = context.NowMs() + ClusterClock::kFarMs;
-        LoadLatestPoint(context, found.query, next.Into(found.options.newest));
+        LoadLatestPoint(context, found.query,
+                        [&found, progress, next](const Result<PointPtr>& point) {
+                          if (point.ok() || !IsDamage(point.error()))
+                            return next.Into(found.options.newest)(point);
+                          AddLackOfImages(found.query, progress.get());
+                          next.SkipRest();
+                        });
       })
       .Then([&context, progress](Found& found, const Next& next) {
         found.options.fault =

@@ -39,7 +39,7 @@ std::string AgeText(const Described& backup, int64_t date_ms) {
 std::string AgeSentence(const Described& backup) {
   if (backup.complete_ms() > 0) return AgeText(backup, backup.complete_ms()) + " old";
   if (backup.incomplete_partitions() == 0) return "not dated yet";
-  return "of unknown age, for " + Counted(backup.incomplete_partitions(), "partition") +
+  return "not dated, because of " + Counted(backup.incomplete_partitions(), "partition") +
          " without a leader that has caught up with the bucket";
 }
 

@@ -19,9 +19,11 @@
 namespace jangada::server::backup {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 
 /// Node 1 leads "orders" and the offsets, and node 2 leads "lagging".
 class PlanOfTails : public ::testing::Test {
@@ -136,6 +138,42 @@ TEST_F(PlanOfTails, AGroupThatGoesBackForAPartitionIsNamedWithIt) {
   EXPECT_EQ(plan.repeats(0).name(), "billing");
   EXPECT_EQ(plan.repeats(0).from_ms(), kNowMs - 55'000);
   EXPECT_THAT(plan.repeats(0).cause(), HasSubstr("partition lagging/0"));
+}
+
+TEST_F(PlanOfTails, CommitsThatAreDroppedForAPartitionFarBehindTakeNoOtherGroupBack) {
+  for (const int64_t ago_ms : {0, 5'000, 65'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
+  AddTail(kNowMs - 300'000, {kLagging});
+  CommitsMessage commits;
+  commits.add_logs()->set_group(9);
+  for (uint64_t index = 1; index < 30; ++index) {
+    CommitsMessage::Commit* decision = commits.mutable_logs(0)->add_commits();
+    WriteStamp({9, 1, index}, decision->mutable_stamp());
+    decision->set_serial(index);
+    decision->set_date_ms(kNowMs - 300'000 + (10'000 * static_cast<int64_t>(index)));
+    if (index % 5 == 1) decision->add_participants(kLagging.value());
+  }
+  ledger_.Add(commits, {});
+  EXPECT_EQ(Plan().aborted_transactions(), 29);
+  EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+}
+
+TEST_F(PlanOfTails, AGroupThatHadNoOffsetYetIsNamed) {
+  AddTailOfOrders(kNowMs);
+  AddTail(kNowMs, {kLagging});
+  TailDirectory& earlier = AddTailOfOrders(kNowMs - 5'000);
+  EXPECT_THAT(Plan().warnings(), Not(Contains(HasSubstr("billing"))));
+  earlier.mutable_offsets(0)->clear_groups();
+  EXPECT_THAT(Plan().warnings(),
+              Contains(HasSubstr("groups billing committed their first offset")));
+}
+
+TEST_F(PlanOfTails, PositionsFromBeforeTheOldestTailAreGoneOnlyIfThatHadAPredecessor) {
+  TailDirectory& oldest = AddTailOfOrders(kNowMs);
+  Plan(kNowMs - 10'000);
+  EXPECT_FALSE(point_.positions_are_swept);
+  oldest.set_previous_ms(kNowMs - 5'000);
+  Plan(kNowMs - 10'000);
+  EXPECT_TRUE(point_.positions_are_swept);
 }
 
 TEST_F(PlanOfTails, AGroupWithTransactionsGoesOnFromItsLastCommit) {

@@ -261,6 +261,18 @@ TEST_F(TieredPartition, AnErasureByAClockThatWasAheadPutsOffNoLaterOne) {
   EXPECT_TRUE(BucketHolds("third"));
 }
 
+TEST_F(TieredPartition, AVerificationFindsThatNoImageIsLeftAndHasOneWritten) {
+  director_.RunFor(kSecond);
+  std::erase_if(bucket_.objects(), [](const auto& object) {
+    return object.first.find("/images/") != std::string::npos;
+  });
+  const v1::Verification verified = Verify();
+  ASSERT_EQ(verified.faults_size(), 1);
+  EXPECT_EQ(verified.faults(0).what(), "has no sound image, so nothing can be restored");
+  director_.RunFor(kSecond);
+  EXPECT_EQ(Verify().fault_count(), 0);
+}
+
 TEST_F(TieredPartition, AVerificationFindsThatTheNewestImageIsLost) {
   director_.RunFor(kSecond);
   server::CreateTopic request;
