@@ -412,7 +412,11 @@ void PointBuilder::Finish() {
   FindCompleteDates();
   point_.repeats_from_ms = positions_ms_;
   for (const auto& [id, group] : groups_) {
-    point_.repeats_from_ms = std::min(point_.repeats_from_ms, group.position.date_ms);
+    const bool is_behind =
+        group.is_partition && group.complete_ms > 0 && group.complete_ms < point_.complete_ms;
+    if (!is_behind || group.position.queues) {
+      point_.repeats_from_ms = std::min(point_.repeats_from_ms, group.position.date_ms);
+    }
     if (!wants_all_) continue;
     point_.positions[id] = {.taken_ms = std::min(group.position.date_ms, positions_ms_),
                             .newest_ms = group.term_ms,

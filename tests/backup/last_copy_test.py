@@ -174,17 +174,18 @@ class LastCopyTest(BucketCase):
         self.assertEqual(consume(restored, "events"), sent)
 
     def test_a_node_without_a_bucket_hands_its_leads_over(self):
-        cluster = self.start("object_storage.chunk_age_ms=200", nodes=3)
-        cluster.create("events", *tiered(100))
-        produce(cluster, "events", sent := values(3))
-        await_tiered(cluster, "events")
+        cluster = self.start(nodes=3)
+        cluster.create("events", partitions=3)  # so node 3 is the preferred leader of one
+        await_upload(cluster.json)
         cluster.stop(3)
         cluster.settings = [one for one in cluster.settings if not one.startswith("object_storage.")]
         cluster.start(3)
         cluster.do("wait", "--caught-up")
-        cluster.do("partition", "transfer-leader", "events", 0, 3)
-        wait_until(lambda: cluster.leaders("events").get(0) in (1, 2), PATIENCE, "a leader with a bucket", 0.2)
-        self.assertEqual(consume(cluster, "events"), sent)
+        for partition in range(3):
+            cluster.do("partition", "transfer-leader", "events", partition, 3)
+        produce(cluster, "events", sent := values(1))
+        wait_until(lambda: self.holders(sent[0]), PATIENCE, "an upload", 0.2)
+        wait_until(lambda: 3 not in cluster.wait_for_leaders("events", 3).values(), PATIENCE, "other leaders", 0.2)
 
     def test_an_erasure_that_waits_reads_the_tails_less_and_less_often(self):
         cluster, _ = self.start_with_records("object_storage.interval_ms=500")  # time for a try in each round

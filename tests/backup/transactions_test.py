@@ -61,12 +61,12 @@ class TransactionsTest(BucketCase):
         source.kill(1, 2, 3)
 
         restored = self.start(*settings)
-        plan = restored.plan()
-        self.assertEqual((plan["aborted_transactions"], plan["tears"]), (1, []))
-        self.assertIn("aborts 1 committed transaction", " ".join(restored.do("cluster", "restore").split()))
+        plan, text = restored.plan(), restored.do("cluster", "restore")
         restored.apply("--force")
         self.assertCountEqual(consume(restored, "ledger"), bookings(0))
         self.assertEqual(booked_to(restored), [1])
+        self.assertEqual((plan["aborted_transactions"], plan["tears"]), (1, []))
+        self.assertIn("aborts 1 committed transaction", " ".join(text.split()))
         return restored
 
     def test_a_transaction_that_lacks_a_part_is_aborted_with_its_offset_and_is_then_booked_once(self):

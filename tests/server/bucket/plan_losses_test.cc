@@ -120,6 +120,7 @@ TEST_F(PlanOfTails, APartitionThatIsFarBehindIsNamedAndTakesNoGroupBack) {
   EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
   EXPECT_THAT(Line(plan, "lagging").missing(), HasSubstr("its uploads had stopped"));
   EXPECT_EQ(Line(plan, "orders").missing(), "");
+  EXPECT_EQ(plan.repeats_from_ms(), kNowMs - 5'000);
   EXPECT_THAT(plan.repeats(), IsEmpty());
   EXPECT_THAT(plan.tears(), IsEmpty());
 
