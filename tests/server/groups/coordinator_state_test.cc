@@ -183,7 +183,7 @@ TEST(CoordinatorState, ACheckpointThatIsDamagedOrFromTheFutureIsRefused) {
     EXPECT_EQ(other, CoordinatorState());
   }
   std::string future = bytes;
-  future[0] = 12;  // version 6
+  future[0] = 14;  // version 7
   EXPECT_EQ(CoordinatorState().Restore(future).error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_TRUE(state.Restore({}).ok());
   EXPECT_EQ(state, CoordinatorState());
