@@ -14,7 +14,11 @@ void RaftChecker::OnStarted(SimNode& node) {
     replica.ForgetProcess();
     replica.installed = 0;
     replica.term_at_start = replica.hard_state.term;
-    if (replica.damaged && std::exchange(replica.lost_votes, false)) {
+    if (!replica.damaged || !std::exchange(replica.lost_votes, false)) continue;
+    // The row of an earlier loss may still say so, and then the store does not write it again.
+    const auto& rows = node.disk().table(Family::kMeta);
+    const auto damage = rows.find(storage::MetaKey(group, storage::MetaTag::kDamaged));
+    if (damage == rows.end() || !storage::MayHaveForgottenVotes(damage->second)) {
       Fail("forgotten-votes", node.id(), group, "lost its newest votes, and believes those it has");
     }
   }
