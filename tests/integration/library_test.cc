@@ -15,6 +15,15 @@ using client::Start;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
+#ifdef __SANITIZE_ADDRESS__
+constexpr bool kMayFork = false;
+#else
+constexpr bool kMayFork = true;
+#endif
+constexpr const char* kWhyNoFork =
+    "needs programs without a sanitizer: a child waits for ever for a lock of its allocator that "
+    "another thread held at the fork";
+
 /// Whether `check` ends in time in a child of this process, and returns true.
 bool HoldsInChild(const std::function<bool()>& check) {
   const pid_t child = fork();
@@ -32,6 +41,7 @@ bool IsRefused(const auto& result) {
 }
 
 TEST_F(LibraryTest, InTheChildOfAForkAllFailsAtOnceAndTheParentGoesOn) {
+  if (!kMayFork) GTEST_SKIP() << kWhyNoFork;
   auto producer = std::make_unique<client::Producer>(*client_, client::ProducerOptions());
   ASSERT_TRUE(producer->Send(name_, {.value = "before"}, 0).get().ok());
   auto reader = std::make_unique<client::Consumer>(*client_, client::ConsumerOptions());
@@ -72,6 +82,7 @@ bool ChildrenMakeClientsOfTheirOwn(const std::string& unused_address) {
 }
 
 TEST(Fork, BeforeTheFirstCallLetsEachProcessMakeItsClient) {
+  if (!kMayFork) GTEST_SKIP() << kWhyNoFork;
   GTEST_FLAG_SET(death_test_style, "threadsafe");  // which starts this program again
   const std::string address = "127.0.0.1:" + std::to_string(FreePorts(1).front());
   EXPECT_EXIT(_exit(ChildrenMakeClientsOfTheirOwn(address) ? 0 : 1), ::testing::ExitedWithCode(0),
