@@ -77,12 +77,14 @@ const char* WhyMayTear(const RestorePoint& point, const TopicInfo& topic, GroupI
 // ---- groups and queues ----
 
 std::string WhyPositionsAreEarly(const RestorePoint& point, const bucket::Tuning& tuning) {
-  const int64_t date_ms = point.positions_ms + tuning.positions_margin_ms;
+  const auto explains = [&](int64_t date_ms) {
+    return date_ms - tuning.positions_margin_ms == point.positions_ms;
+  };
   for (const auto& [group, partition] : point.partitions) {
-    if (partition.complete_ms != date_ms) continue;
+    if (!explains(partition.complete_ms)) continue;
     return "partition " + NameOf(point.image, group) + " is complete only up to then";
   }
-  return std::ranges::binary_search(point.transactions.dropped_ms, date_ms)
+  return std::ranges::any_of(point.transactions.dropped_ms, explains)
              ? "a transaction of that time is aborted"
              : "that date was chosen";
 }
