@@ -199,8 +199,8 @@ class IncidentsTest(ProcedureCase):
     def test_a_new_node_joins_by_itself(self):
         cluster = self.cluster
         add_node(cluster, 4)
-        poll(lambda: len(cluster.json("cluster", "nodes")["nodes"]) == 4, "node 4 to join")
-        cluster.do("wait", "--ready")
+        poll(lambda: len(cluster.json("cluster", "nodes", node=1)["nodes"]) == 4, "node 4 to be admitted")
+        cluster.do("wait", "--ready", node=1)
         cluster.do("partition", "move", PRICES, "0", "--replicas", "4,1,2", "--wait")
         remove_node(cluster, 4)
 

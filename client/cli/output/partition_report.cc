@@ -94,8 +94,11 @@ std::vector<std::string> WhatIsMissing(const ClusterView& cluster,
   if (cluster.controller == 0) missing.push_back("the controller has no leader");
   for (const NodeView& node : cluster.nodes) {
     const std::string name = "node " + std::to_string(node.id);
-    if (!node.live) {
-      missing.push_back(name + (node.grpc_address.empty() ? " has not started yet" : " is down"));
+    // A new node is live as soon as it has connected, but takes replicas only once it has registered.
+    if (node.grpc_address.empty()) {
+      missing.push_back(name + " has not started yet");
+    } else if (!node.live) {
+      missing.push_back(name + " is down");
     }
     if (node.live && node.draining) missing.push_back(name + " is drained or being stopped");
     if (node.live && node.replacing && all_caught_up) {

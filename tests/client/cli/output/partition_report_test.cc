@@ -9,7 +9,10 @@ using Texts = std::vector<std::string>;
 
 ClusterView ClusterOf(const std::map<int32_t, bool>& nodes) {
   ClusterView cluster{.cluster_id = "c", .answered_by = 1, .controller = 1, .nodes = {}};
-  for (const auto& [id, live] : nodes) cluster.nodes.push_back({.id = id, .live = live});
+  for (const auto& [id, live] : nodes) {
+    cluster.nodes.push_back({.id = id, .live = live});
+    cluster.nodes.back().grpc_address = "localhost:7092";
+  }
   return cluster;
 }
 
@@ -95,7 +98,6 @@ TEST(WhatIsMissing, NamesEachThing) {
   ClusterView cluster = ClusterOf({{1, true}, {2, true}, {3, false}});
   cluster.controller = 0;
   cluster.nodes[1].draining = true;
-  cluster.nodes[2].grpc_address = "localhost:7092";  // it ran before
   const PartitionStateView leaderless{.where = {"t", 7},
                                       .from_leader = false,
                                       .desired_replicas = {1, 2, 3},
@@ -105,6 +107,12 @@ TEST(WhatIsMissing, NamesEachThing) {
       WhatIsMissing(cluster, {leaderless}, false),
       (Texts{"the controller has no leader", "node 2 is drained or being stopped", "node 3 is down",
              "partition 7 of t is no-leader (its leader, node 2, does not answer)"}));
+}
+
+TEST(WhatIsMissing, ANewNodeThatHasConnectedButNotRegistered) {
+  ClusterView cluster = kAllLive;
+  cluster.nodes.push_back({.id = 4, .live = true});
+  EXPECT_EQ(WhatIsMissing(cluster, {}, false), Texts{"node 4 has not started yet"});
 }
 
 TEST(WhatIsMissing, ReplicasCountOnlyIfTheyAreAskedFor) {
