@@ -13,9 +13,9 @@
 
 #include "base/busy_mark.h"
 #include "jangada/v1/backup.pb.h"
+#include "server/backup/commits/watermark_keeper.h"
 #include "server/backup/image_writer.h"
-#include "server/backup/sweeper.h"
-#include "server/backup/watermark_keeper.h"
+#include "server/backup/maintenance/sweeper.h"
 
 namespace jangada::server::backup {
 

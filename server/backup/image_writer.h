@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "server/backup/point_loader.h"
+#include "server/backup/point/point_loader.h"
 
 namespace jangada::server::backup {
 

@@ -6,10 +6,10 @@
 
 #include "base/gather.h"
 #include "server/backup/cluster_report.h"
+#include "server/backup/maintenance/record_repair.h"
+#include "server/backup/maintenance/verifier.h"
 #include "server/backup/node_report.h"
-#include "server/backup/record_repair.h"
-#include "server/backup/restore_requests.h"
-#include "server/backup/verifier.h"
+#include "server/backup/restore/restore_requests.h"
 
 namespace jangada::server {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/troubles.h"
-#include "server/backup/point_builder.h"
+#include "server/backup/point/point_builder.h"
 #include "server/partition/bucket/bucket_leader.h"
 
 namespace jangada::server::backup {

@@ -5,9 +5,9 @@
 
 #include "jangada/v1/backup.pb.h"
 #include "server/backup/backup_coordinator.h"
-#include "server/backup/backup_discovery.h"
 #include "server/backup/backup_rounds.h"
-#include "server/backup/restore_driver.h"
+#include "server/backup/restore/backup_discovery.h"
+#include "server/backup/restore/restore_driver.h"
 
 namespace jangada::server::backup {
 

@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "server/backup/commit_notes.h"
+#include "server/backup/commits/commit_notes.h"
 #include "server/backup/offset_notes.h"
 #include "server/broker/shard_replicas.h"
 #include "server/bucket/bucket.h"

@@ -12,7 +12,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/random.h"
-#include "server/backup/commit_ledger.h"
+#include "server/backup/commits/commit_ledger.h"
 #include "server/backup/tail.h"
 #include "server/bucket/block.h"
 #include "server/bucket/chunk.h"

@@ -1,5 +1,5 @@
 // Which commits a restore keeps, and how far the watermark goes.
-#include "server/backup/commit_ledger.h"
+#include "server/backup/commits/commit_ledger.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "server/backup/watermark_keeper.h"
+#include "server/backup/commits/watermark_keeper.h"
 
 namespace jangada::server::backup {
 namespace {

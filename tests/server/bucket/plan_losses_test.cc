@@ -1,6 +1,6 @@
 // What a plan says of partitions that are behind and of transactions that may be torn, and which
 // tails and offsets its point takes for transactions.
-#include "server/backup/plan_losses.h"
+#include "server/backup/restore/plan_losses.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "server/backup/offset_notes.h"
-#include "server/backup/point_builder.h"
-#include "server/backup/point_commits.h"
-#include "server/backup/restore_plan.h"
+#include "server/backup/point/point_builder.h"
+#include "server/backup/point/point_commits.h"
+#include "server/backup/restore/restore_plan.h"
 #include "server/cluster/feature_level.h"
 
 namespace jangada::server::backup {

@@ -1,5 +1,5 @@
 // Which leader's tails a restore point takes for a partition.
-#include "server/backup/point_builder.h"
+#include "server/backup/point/point_builder.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-#include "server/backup/restore_plan.h"
+#include "server/backup/restore/restore_plan.h"
 
 namespace jangada::server::backup {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "server/backup/backup_admin.h"
-#include "server/backup/restore_plan.h"
+#include "server/backup/restore/restore_plan.h"
 #include "tests/sim/bucket/archive_reader.h"
 #include "tests/sim/bucket/chain.h"
 #include "tests/sim/bucket/director.h"

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "server/backup/restore_point.h"
+#include "server/backup/point/restore_point.h"
 #include "tests/sim/bucket/sim_bucket.h"
 
 namespace jangada::sim {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "jangada/v1/backup.pb.h"
-#include "server/backup/restore_point.h"
+#include "server/backup/point/restore_point.h"
 #include "tests/history/transactions.h"
 #include "tests/sim/bucket/backup_model.h"
 

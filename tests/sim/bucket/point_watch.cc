@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/log.h"
-#include "server/backup/point_builder.h"
-#include "server/backup/point_commits.h"
+#include "server/backup/point/point_builder.h"
+#include "server/backup/point/point_commits.h"
 #include "server/bucket/block.h"
 #include "server/bucket/envelope.h"
 #include "server/controller/records.h"

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "jangada/v1/backup.pb.h"
-#include "server/backup/restore_point.h"
+#include "server/backup/point/restore_point.h"
 #include "tests/history/transactions.h"
 #include "tests/sim/bucket/backup_model.h"
 #include "tests/sim/bucket/lost_objects.h"

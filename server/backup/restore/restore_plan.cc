@@ -1,0 +1,135 @@
+#include "server/backup/restore/restore_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "server/backup/restore/plan_losses.h"
+#include "server/cluster/queue_set.h"
+#include "server/controller/backup_changes.h"
+#include "server/security/security_state.h"
+
+namespace jangada::server::backup {
+namespace {
+
+/// Far more elections than a group holds after its node's last tail.
+constexpr uint64_t kTermsAhead = 100'000;
+constexpr size_t kFaultsShown = 10;
+
+const char* Describe(PartitionPoint::Lack lack) {
+  switch (lack) {
+    case PartitionPoint::Lack::kNothing: return "";
+    case PartitionPoint::Lack::kNoTail: return "all records: none was uploaded yet";
+    case PartitionPoint::Lack::kUploading: return "its later records: they were not uploaded yet";
+    case PartitionPoint::Lack::kLostTail: return "its later records: a tail is missing or damaged";
+    case PartitionPoint::Lack::kBehind: return "its later records: its uploads had stopped";
+    case PartitionPoint::Lack::kNotUploaded:
+      return "all records that were on the disks: remote.log.copy.disable is set";
+  }
+  return "";
+}
+
+void AddTopic(const RestorePoint& point, const TopicInfo& topic, const ClusterMetadata& metadata,
+              v1::RestorePlan* plan) {
+  v1::RestorePlan::Topic* to = plan->add_topics();
+  to->set_name(topic.name);
+  to->set_topic_id(topic.id.ToString());
+  to->set_replication_factor(RestoredReplicasOf(metadata, topic));
+  to->set_former_replication_factor(topic.replication_factor);
+  to->set_compacted(topic.compacts);
+  to->set_in_trash(topic.deleted_at_ms.has_value());
+  for (const PartitionInfo& info : topic.partitions) {
+    const PartitionPoint& partition = point.partitions.at(info.group);
+    const PartitionBackup& backup = *partition.backup;
+    v1::RestorePlan::Partition* line = to->add_partitions();
+    line->set_partition(info.partition);
+    line->set_log_start_offset(backup.log_start_offset);
+    line->set_end_offset(backup.end_offset);
+    line->set_complete_ms(partition.complete_ms);
+    line->set_missing(Describe(partition.lack));
+    to->set_bytes(to->bytes() + backup.chunks.index().Bytes(backup.log_start_offset) +
+                  partition.piece_bytes);
+  }
+}
+
+void AddCounts(const RestorePoint& point, v1::RestorePlan* plan) {
+  const ClusterMetadata& image = point.image;
+  for (const auto& [shard, groups] : point.offsets) {
+    plan->set_groups(plan->groups() +
+                     static_cast<int32_t>(std::ranges::count_if(
+                         groups, [](const auto& one) { return !one.second.offsets().empty(); })));
+  }
+  if (image.queues) {
+    plan->set_queues(static_cast<int32_t>(std::ranges::count_if(
+        image.queues->by_name, [](const auto& one) { return one.second->exists; })));
+  }
+  plan->set_users(static_cast<int32_t>(OrEmpty(image.security).users.size()));
+  plan->set_acls(static_cast<int32_t>(OrEmpty(image.security).acls->size()));
+  plan->set_quotas(static_cast<int32_t>(quotas::OrEmpty(image.quotas).rates.size()));
+}
+
+}  // namespace
+
+uint64_t FirstTermOf(const RestorePoint& point) { return point.max_term + kTermsAhead; }
+
+void AddLostChunks(const v1::Verification& check, v1::RestorePlan* plan) {
+  // A topic in the trash may have the name of another.
+  std::map<std::pair<std::string, int32_t>, const v1::Verification::Fault*> first_lost;
+  for (const v1::Verification::Fault& fault : check.faults()) {
+    const std::optional<bucket::ParsedChunkKey> key = bucket::ParseChunkKey(fault.key());
+    if (!key) continue;
+    const v1::Verification::Fault*& first = first_lost[{key->topic.ToString(), key->partition}];
+    if (first == nullptr || fault.base_offset() < first->base_offset()) first = &fault;
+  }
+  for (v1::RestorePlan::Topic& topic : *plan->mutable_topics()) {
+    for (v1::RestorePlan::Partition& partition : *topic.mutable_partitions()) {
+      const auto lost = first_lost.find({topic.topic_id(), partition.partition()});
+      if (lost == first_lost.end()) continue;
+      partition.set_missing("records from offset " + std::to_string(lost->second->base_offset()) +
+                            ": a chunk " + lost->second->what() +
+                            (partition.missing().empty() ? "" : "; " + partition.missing()));
+      partition.set_may_tear(true);
+    }
+  }
+  if (first_lost.empty()) return;
+  plan->add_tears(
+      "transactions with records in lost chunks are torn; `jangada bucket verify` lists "
+      "those chunks");
+}
+
+v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadata,
+                       const bucket::Tuning& tuning) {
+  v1::RestorePlan plan;
+  plan.set_backup_id(point.query.backup.ToString());
+  plan.set_source_cluster_id(point.image.cluster_id.ToString());
+  plan.set_generation(point.query.generation);
+  plan.set_until_ms(std::max(point.newest_ms, point.image_ms));
+  plan.set_complete_ms(point.complete_ms);
+  plan.set_positions_ms(point.positions_ms);
+  plan.set_repeats_from_ms(point.repeats_from_ms);
+  plan.set_first_term(FirstTermOf(point));
+  for (const auto& topic : point.image.StoredTopics()) {
+    if (topic->kind == TopicKind::kRecords) AddTopic(point, *topic, metadata, &plan);
+  }
+  AddCounts(point, &plan);
+  plan.set_aborted_transactions(static_cast<int32_t>(point.transactions.dropped_ms.size()));
+  AddTears(point, &plan);
+  AddRepeats(point, tuning, &plan);
+  for (size_t i = 0; i < std::min(point.faults.size(), kFaultsShown); ++i) {
+    plan.add_warnings("the object " + point.faults[i].key + " " + point.faults[i].what +
+                      ", so records, positions or settings from its date on may be lost");
+  }
+  if (!point.unlisted_groups.empty()) {
+    plan.add_warnings(
+        "topics or partitions were created after the backup's last list of topics, and are left "
+        "out with their records (partitions: " +
+        std::to_string(point.unlisted_groups.size()) + ")");
+  }
+  if (const Status empty = CheckMayRestore(metadata); !empty.ok()) {
+    plan.add_warnings(empty.error().message);
+  }
+  return plan;
+}
+
+}  // namespace jangada::server::backup
