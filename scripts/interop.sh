@@ -20,6 +20,9 @@
 # conda-forge. Then the lived-in cluster loses all its disks and is restored from MinIO, while producers and consumers
 # of Java, librdkafka and franz-go keep running. It is a skip without micromamba, and is left out when a CLIENT is named.
 #
+# The feature `typescript` builds docs/examples/typescript with npm and protoc, and runs it through a kill and a pause.
+# It is left out when a CLIENT is named.
+#
 # The matrix is written when whole clients ran: a run of one client replaces that client's column only, and a skip
 # leaves it blank. kafka-tools also writes build/interop/kafka-tools.md: what Kafka's own tools were asked, and what they
 # printed.

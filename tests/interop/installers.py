@@ -8,13 +8,15 @@ import re
 import shutil
 import subprocess
 
+from tests.interop import hindered_reads
 from tests.interop import queues
 
 CLIENTS_FOLDER = pathlib.Path(__file__).resolve().parent / "clients"
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "docs" / "examples"
 # What the programs of current releases can play with old ones.
 OLD_RELEASE_FEATURES = ("produce-none", "produce-gzip", "produce-snappy", "produce-lz4", "produce-zstd", "idempotent",
-                        "lost-answers", "assignment", "timestamps", "headers", "nulls", "large", "group")
+                        "lost-answers", "assignment", "timestamps", "headers", "nulls", "large", "group",
+                        *hindered_reads.FEATURES)
 
 
 class Impossible(Exception):
@@ -145,7 +147,8 @@ class OldKafkaPython(PythonClient):
 
 class Aiokafka(PythonClient):
     def is_written_for(self, feature):
-        return feature in ("idempotent", "lost-answers", "group", "read-committed", "exactly-once", "compacted")
+        return feature in ("idempotent", "lost-answers", "group", "read-committed", "exactly-once", "compacted",
+                           *hindered_reads.FEATURES)
 
 
 class NodeClient(Client):
@@ -177,6 +180,17 @@ class GoClient(Client):
         required = (self.pins() / "go.mod").read_text().partition("require")[2].split()
         self.version = next(word for word in required if word.startswith("v")).lstrip("v")
         self.words = [self.folder / "client"]
+
+
+class KafkaGo(GoClient):
+    """It has no idempotent producer and no transactions, and its reader passes aborted records and markers on."""
+
+    def features(self, features):
+        lacks = ("idempotent", "lost-answers", "failover", "exactly-once", "read-committed")
+        return [name for name in super().features(features) if name not in lacks]
+
+    def is_written_for(self, feature):
+        return feature not in ("admin", "compacted")
 
 
 class OldSarama(GoClient):
@@ -250,7 +264,7 @@ class KafkaTools(MavenClient):
     PINNED = "4.4.0"
 
     def features(self, features):
-        return [name for name in features if name.startswith("tools-")]
+        return [name for name in features if name.startswith("tools-") or name in hindered_reads.FEATURES]
 
     def install(self):
         super().install()
@@ -265,7 +279,7 @@ class Framework(MavenClient):
     PINNED = ""
 
     def features(self, features):
-        return [name for name in features if name in ("exactly-once", "restore")]
+        return [name for name in features if name in ("exactly-once", "restore", *hindered_reads.FEATURES)]
 
     def install(self):
         super().install()
@@ -282,7 +296,7 @@ class KafkaStreams(Framework):
     PINNED = "4.4.0"
 
     def features(self, features):
-        return [name for name in features if name in ("exactly-once", "restore", "lacking")]
+        return [name for name in features if name in ("exactly-once", "restore", "lacking", *hindered_reads.FEATURES)]
 
     def install(self):
         super().install()
@@ -307,6 +321,7 @@ CLIENTS = {
     "aiokafka": Aiokafka,
     "kafkajs": NodeClient,
     "franz-go": GoClient,
+    "kafka-go": KafkaGo,
     "sarama": GoClient,
     "sarama-old": OldSarama,
     "rust-rdkafka": RustClient,

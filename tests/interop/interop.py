@@ -7,8 +7,8 @@ works and with one sentence on stderr if not. On stdout it may ask for help, a w
 stdin: `@kill-leader` kills the node that leads partition 0 of TOPIC (it is started again after the program).
 The feature `group` is played by several processes (see play_group), `example` is a pair of docs/examples (see
 examples.py), exactly_once.py and read_committed.py play those of transactions, lost_answers.py that of retries,
-queues.py that of a queue which all clients share, secured.py those of a closed cluster, and oidc.py those of an
-identity provider. Python 3, standard library only.
+hindered_reads.py those of buckets and quotas, queues.py that of a queue which all clients share, secured.py those of a
+closed cluster, and oidc.py those of an identity provider. Python 3, standard library only.
 """
 
 import argparse
@@ -26,6 +26,7 @@ from tests.interop import consumer_protocol
 from tests.interop import exactly_once
 from tests.interop import examples
 from tests.fixture import harness
+from tests.interop import hindered_reads
 from tests.interop import installers
 from tests.interop import keycloak
 from tests.interop import lost_answers
@@ -37,6 +38,7 @@ from tests.interop import queues
 from tests.interop import read_committed
 from tests.interop import secured
 from tests.interop import transcripts
+from tests.interop import typescript
 from tests.interop.program import SECONDS, Failed, Program
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -64,6 +66,7 @@ FEATURES = {
     "read-committed": "`read_committed` among committed, aborted and open transactions",
     "exactly-once": "exactly once, while nodes and the program are killed in its transactions",
     **compacted.FEATURES,
+    **hindered_reads.FEATURES,
     **nearest_replica.FEATURES,
     **queues.FEATURES,
     "lacking": "a streams group ends at once, with an error",
@@ -84,6 +87,7 @@ FEATURES = {
 }
 OF_OIDC = [*oidc.FEATURES, *oidc.OF_PEOPLE]
 OF_QUEUES = [*queues.FEATURES, "tools-queues"]
+APART = [object_storage.FEATURE, typescript.FEATURE]  # they have clients and nodes of their own
 
 
 class Stage:
@@ -211,6 +215,8 @@ def play_client(stage, client, features, closed_stage=None):
                 lost_answers.play(client.words, topic)
             elif feature in nearest_replica.FEATURES:
                 nearest_replica.play(client.words, topic)
+            elif feature in hindered_reads.FEATURES:
+                hindered_reads.play(client.words, feature, topic)
             elif feature in compacted.FEATURES:
                 compacted.play(stage, client.name, client.words, feature, topic)
             elif feature == "read-committed":
@@ -261,7 +267,7 @@ def parse(words):
     parser = argparse.ArgumentParser(prog="interop.sh", description="Stock Kafka clients against three nodes.")
     parser.add_argument("clients", nargs="*", metavar="CLIENT")
     parser.add_argument("--allow-skip", action="store_true")
-    parser.add_argument("--feature", action="append", choices=[*FEATURES, *oidc.OF_PEOPLE, object_storage.FEATURE])
+    parser.add_argument("--feature", action="append", choices=[*FEATURES, *oidc.OF_PEOPLE, *APART])
     parser.add_argument("--security", action="store_true")
     parser.add_argument("--no-matrix", action="store_true")
     parser.add_argument("--list", action="store_true")
@@ -302,17 +308,19 @@ def main(words):
     arguments = parse(words)
     if arguments.list:
         print("clients: ", " ".join(installers.CLIENTS))
-        print("features:", " ".join([*FEATURES, *oidc.OF_PEOPLE, object_storage.FEATURE]))
+        print("features:", " ".join([*FEATURES, *oidc.OF_PEOPLE, *APART]))
         return 0
     folder = ROOT / "build" / "interop"
     folder.mkdir(parents=True, exist_ok=True)
-    stores, skipped = {}, {}
-    if object_storage.FEATURE in (arguments.feature or []) or not (arguments.feature or arguments.clients):
-        stores, skipped = object_storage.play()
-    if set(arguments.feature or []) == {object_storage.FEATURE}:  # it has clients and nodes of its own
-        return conclude(folder, stores, skipped, arguments.allow_skip)
+    apart, skipped = {}, {}
+    for name, play in ((object_storage.FEATURE, object_storage.play), (typescript.FEATURE, lambda: typescript.play(folder))):
+        if name in (arguments.feature or []) or not (arguments.feature or arguments.clients):
+            played, impossible = play()
+            apart, skipped = apart | played, skipped | impossible
+    if arguments.feature and set(arguments.feature) <= set(APART):
+        return conclude(folder, apart, skipped, arguments.allow_skip)
     features = [name for name in FEATURES if not arguments.feature or name in arguments.feature]
-    columns, workers, bearers, others = {}, {}, {}, stores
+    columns, workers, bearers, others = {}, {}, {}, apart
     with tempfile.TemporaryDirectory(prefix="jangada-interop-") as scratch, \
             harness.Cluster() as cluster, secured.Stage() as closed_stage:
         transcript = pathlib.Path(scratch) / "transcript.txt"

@@ -1,6 +1,7 @@
 """A worker of Kafka Connect with exactly-once sources, and Kafka's connector that reads a file.
 
 See tests/interop/exactly_once.py for how this is run. The arguments are the words that start Java, and the action.
+For the action `member` of hindered_reads.py it has the connector that prints a topic instead.
 """
 
 import json
@@ -30,7 +31,7 @@ WORKER = {
     "heartbeat.interval.ms": 500,
     "scheduled.rebalance.max.delay.ms": 0,
 }
-CONNECTOR = {
+SOURCE = {
     "connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
     "file": str(FOLDER / "payments.txt"),
     "topic": f"{TOPIC}-out",
@@ -38,6 +39,8 @@ CONNECTOR = {
     "transaction.boundary": "interval",
     "transaction.boundary.interval.ms": "1500",
 }
+SINK = {"connector.class": "org.apache.kafka.connect.file.FileStreamSinkConnector", "topics": TOPIC}
+CONNECTOR = SINK if sys.argv[-1] == "member" else SOURCE
 
 
 def free_port() -> int:
@@ -69,9 +72,11 @@ def main() -> int:
     properties = FOLDER / "worker.properties"
     properties.write_text("".join(f"{name}={value}\n" for name, value in {**WORKER, "listeners": address}.items()))
     worker = subprocess.Popen([*sys.argv[1:-1], "org.apache.kafka.connect.cli.ConnectDistributed", properties],
-                              stdout=sys.stderr)
+                              stdout=subprocess.PIPE if CONNECTOR is SINK else sys.stderr, text=True)
     while worker.poll() is None and not create_connector(address):
         time.sleep(0.5)
+    for line in worker.stdout or []:
+        print("got", line, end="", flush=True)
     return worker.wait()
 
 

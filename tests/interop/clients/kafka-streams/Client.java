@@ -5,6 +5,7 @@ import java.util.Map;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
+import org.apache.kafka.streams.kstream.Consumed;
 
 public class Client {
   /** `last` is the account's previous result: a payment and a count. */
@@ -29,10 +30,25 @@ public class Client {
     streams.start();
   }
 
+  /** See tests/interop/hindered_reads.py. */
+  static void member(String topic) {
+    StreamsBuilder builder = new StreamsBuilder();
+    builder.stream(topic, Consumed.with(Serdes.String(), Serdes.String()))
+        .foreach((key, value) -> System.out.println("got " + value));
+    new KafkaStreams(builder.build(), new StreamsConfig(Map.of(
+        "bootstrap.servers", System.getenv("BOOTSTRAP"),
+        "application.id", topic,
+        "state.dir", System.getenv("FOLDER")))).start();
+  }
+
   public static void main(String[] arguments) {
     String topic = System.getenv("TOPIC");
     if (arguments[0].equals("lacking")) {
       lacking(topic);
+      return;
+    }
+    if (arguments[0].equals("member")) {
+      member(topic);
       return;
     }
     StreamsBuilder builder = new StreamsBuilder();

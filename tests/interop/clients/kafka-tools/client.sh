@@ -307,5 +307,9 @@ case "$1" in
     acls --remove --force --topic "$TOPIC" --resource-pattern-type prefixed >/dev/null
     as_user topics --list | says_not "$TOPIC"
     ;;
+  member) # see tests/interop/hindered_reads.py
+    java -XX:TieredStopAtLevel=1 -cp "$KAFKA_LIB/*" org.apache.kafka.tools.consumer.ConsoleConsumer \
+      --bootstrap-server "$BOOTSTRAP" --topic "$TOPIC" --from-beginning | sed -u 's/^/got /'
+    ;;
   *) fail "no such feature: $1" ;;
 esac

@@ -1,0 +1,109 @@
+"""The feature `typescript`: docs/examples/typescript is built as its page says, with generated code and the generator's
+default types. Its producer and its consumer then run while their node is killed, and while their next one is paused."""
+
+import collections
+import json
+import pathlib
+import shutil
+import subprocess
+import time
+
+from tests.fixture import harness
+from tests.interop import installers, matrix
+from tests.interop.program import SECONDS, Failed, Program
+
+FEATURE = "typescript"
+PAYMENTS = 3000
+ACCOUNTS = 10
+
+
+class Example(installers.Client):
+    def install(self) -> None:
+        """In a copy, which has the .proto files where a checkout has them."""
+        example = self.folder / "docs" / "examples" / FEATURE
+        shutil.copytree(installers.EXAMPLES / FEATURE, example, dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns("node_modules", "generated", "bin"))
+        shutil.copytree(harness.ROOT / "proto", self.folder / "proto", dirs_exist_ok=True)
+        self.run("npm", "install", "--silent", "--no-audit", "--no-fund", folder=example)
+        built = subprocess.run(["npm", "run", "build"], cwd=example, capture_output=True, text=True, timeout=SECONDS,
+                               check=False)
+        if built.returncode != 0:
+            raise Failed(f"it does not build: {built.stdout[-600:]} {built.stderr[-300:]}")
+        self.programs = example / "bin"
+
+    def start(self, name: str, cluster: harness.Cluster) -> Program:
+        return Program(["node", self.programs / f"{name}.js", cluster.addresses()], str(PAYMENTS), {})
+
+
+def judge(lines: list[str], stored: list[str]) -> None:
+    """`lines`: what the consumer has printed. `stored`: the same from our command line."""
+    if sorted(lines) != sorted(stored):
+        raise Failed(f"the consumer printed {len(lines)} lines, {len(set(lines))} different ones, of {len(stored)}")
+    ids = collections.defaultdict(list)
+    for line in lines:
+        _, _, account, payment = line.split(" ", 3)
+        ids[account].append(json.loads(payment)["id"])
+    for number in range(ACCOUNTS):
+        if ids[f"account-{number}"] != list(range(number, PAYMENTS, ACCOUNTS)):
+            raise Failed(f"the payments of account-{number} are not there once and in order")
+
+
+def read_with_ours(cluster: harness.Cluster) -> list[str]:
+    records = map(json.loads, cluster.run("consume", "payments", "-o", "json").splitlines())
+    return [f"{one['partition']} {one['offset']} {one['key']} {one['value']}" for one in records]
+
+
+def check_partitioner(cluster: harness.Cluster, lines: list[str]) -> None:
+    """Our command line writes each account once more, and must choose the same partitions."""
+    for number in range(ACCOUNTS):
+        cluster.run("produce", "payments", "--key", f"account-{number}", "--value", "{}")
+    places = {(line.split()[0], line.split()[2]) for line in lines + read_with_ours(cluster)}
+    if len(places) != ACCOUNTS:
+        raise Failed("it puts keys into other partitions than our clients do")
+
+
+def run_through_faults(example: Example, cluster: harness.Cluster) -> None:
+    programs = consumer, producer = example.start("consumer", cluster), example.start("producer", cluster)
+    lines: list[str] = []
+    deadline = time.monotonic() + SECONDS
+
+    def read_until(count: int) -> None:
+        while len(lines) < count:
+            if (line := consumer.next_line(deadline)) is None:
+                raise Failed(f"the consumer ended after {len(lines)} payments: {consumer.last_error()}")
+            lines.append(line)
+    try:
+        read_until(PAYMENTS // 10)
+        cluster.kill(1)  # both programs begin at the first node, and go on at the second
+        read_until(PAYMENTS // 5)
+        cluster.start(1)
+        cluster.pause(2)
+        if producer.process.poll() is not None:
+            raise Failed(f"the producer ended before the second fault: {producer.last_error()}")
+        read_until(PAYMENTS)
+        for program in programs:
+            if program.end() != 0:
+                raise Failed(program.last_error())
+    finally:
+        cluster.resume(2)
+        for program in programs:
+            program.kill()
+    judge(lines, read_with_ours(cluster))
+    check_partitioner(cluster, lines)
+
+
+def play(folder: pathlib.Path) -> tuple[dict[str, dict[str, object]], dict[str, str]]:
+    """Its column if it ran, or else why it is skipped."""
+    example, started, result = Example(FEATURE, folder / FEATURE), time.monotonic(), matrix.WORKS
+    try:
+        example.install()
+        with harness.Cluster() as cluster:
+            run_through_faults(example, cluster)
+    except installers.Impossible as error:
+        harness.say(f"{FEATURE}: SKIPPED: {error}")
+        return {}, {FEATURE: str(error)}
+    except (Failed, subprocess.SubprocessError, RuntimeError, TimeoutError) as error:
+        result = str(error)
+    verdict = "ok" if result == matrix.WORKS else f"FAILED: {result}"
+    harness.say(f"{FEATURE} {verdict} ({time.monotonic() - started:.1f} s)")
+    return {FEATURE: {"results": {FEATURE: result}}}, {}
