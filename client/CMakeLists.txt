@@ -68,7 +68,8 @@ jangada_library(jangada_cli COLD
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_oauth jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
 add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc
-  cli/commands/queue_command.cc cli/commands/queue_order_command.cc cli/commands/queue_waiting.cc cli/output/queue_report.cc
+  cli/commands/queue_command.cc cli/commands/queue_waiting.cc cli/output/queue_report.cc
+  cli/commands/queue_dead_command.cc cli/commands/queue_orders.cc cli/commands/queue_redrive_command.cc cli/commands/queue_reset_command.cc
   cli/commands/job_process.cc cli/commands/queue_work_command.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
 jangada_cold(jangada_cli_status jangada_grpc_headers)

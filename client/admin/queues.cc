@@ -1,10 +1,13 @@
 #include "client/admin/queues.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/invalid.h"
 #include "base/utf8.h"
 #include "client/routing/ask.h"
+#include "client/wire/plain_record.h"
+#include "jangada/v1/log.pb.h"
 
 namespace jangada::client {
 namespace {
@@ -20,6 +23,37 @@ Result<Response> AskOfQueue(const QueueCalls& calls, CallKind kind, const auto& 
   TRY_ASSIGN(Response response,
              Ask<Response>(calls.client.core(), kind, calls.timeout_ms, request));
   return response;
+}
+
+/// Reads the records of jobs whose offsets ascend. A fetch brings the rest of a batch, so it may
+/// serve several. A record that cannot be read hides no other.
+void ReadRecords(const QueueCalls& calls, std::vector<DeadJob>& jobs) {
+  v1::FetchResponse fetched;
+  for (DeadJob& job : jobs) {
+    const int64_t offset = job.record.offset;
+    if (offset >= fetched.next_offset()) {
+      v1::FetchRequest request;
+      request.set_topic(job.where.topic);
+      request.set_partition(job.where.partition);
+      request.set_offset(offset);
+      request.set_max_bytes(1);
+      request.set_isolation(v1::ISOLATION_READ_UNCOMMITTED);
+      auto reply =
+          Ask<v1::FetchResponse>(calls.client.core(), CallKind::kSlow, calls.timeout_ms, request);
+      if (!reply.ok()) {
+        job.unreadable = reply.status().error().message;
+        continue;
+      }
+      fetched = std::move(reply).value();
+    }
+    const auto found = std::ranges::find(*fetched.mutable_records(), offset, &v1::Record::offset);
+    if (found != fetched.mutable_records()->end()) {
+      job.record = PlainRecordFrom(*found);
+    } else {
+      job.unreadable = offset < fetched.next_offset() ? "compaction has removed it"
+                                                      : "the node did not send it in time";
+    }
+  }
 }
 
 }  // namespace
@@ -53,6 +87,32 @@ Result<v1::ResetQueueResponse> QueueCalls::Reset(const v1::ResetQueueRequest& re
 
 Result<v1::RedriveQueueResponse> QueueCalls::Redrive(const v1::RedriveQueueRequest& request) const {
   return AskOfQueue<v1::RedriveQueueResponse>(*this, CallKind::kChangeOnce, request);
+}
+
+Result<std::vector<DeadJob>> QueueCalls::ListDead(const std::string& queue,
+                                                  const TopicPartition& where, int64_t from_offset,
+                                                  size_t most) const {
+  v1::ListDeadRecordsRequest request;
+  request.set_queue(queue);
+  request.set_topic(where.topic);
+  request.set_partition(where.partition);
+  std::vector<DeadJob> jobs;
+  for (bool has_more = true; has_more && jobs.size() < most;) {
+    request.set_from_offset(jobs.empty() ? from_offset : jobs.back().record.offset + 1);
+    TRY_ASSIGN(const auto page,
+               AskOfQueue<v1::ListDeadRecordsResponse>(*this, CallKind::kSlow, request));
+    for (const v1::DeadRecord& dead : page.records()) {
+      if (jobs.size() < most) jobs.push_back({where, {.offset = dead.offset()}, dead.reason()});
+    }
+    has_more = page.has_more();
+  }
+  ReadRecords(*this, jobs);
+  return jobs;
+}
+
+Result<v1::ResolveDeadRecordsResponse> QueueCalls::Resolve(
+    const v1::ResolveDeadRecordsRequest& request) const {
+  return AskOfQueue<v1::ResolveDeadRecordsResponse>(*this, CallKind::kChangeOnce, request);
 }
 
 Status QueueCalls::Delete(const std::string& queue) const {

@@ -49,13 +49,12 @@ const DeliveryLedger::Held* DeliveryLedger::Find(const QueueDelivery& delivery) 
 }
 
 /// That of a lost record is sent too, since the node keeps its room until then.
-std::future<Status> DeliveryLedger::Settle(const QueueDelivery& delivery,
-                                           Settlement::Outcome outcome,
-                                           std::optional<int64_t> delay_ms) {
+std::future<Status> DeliveryLedger::Settle(const QueueDelivery& delivery, Settlement settlement) {
   if (Find(delivery) == nullptr) return SettledAtOnce(NoLongerHeld());
   std::promise<Status> promise;
   std::future<Status> future = promise.get_future();
-  Enqueue({PlaceOf(delivery), outcome, delay_ms}, std::move(promise));
+  settlement.place = PlaceOf(delivery);
+  Enqueue(std::move(settlement), std::move(promise));
   return future;
 }
 
@@ -74,10 +73,12 @@ void DeliveryLedger::RetrySeen() {
   }
 }
 
-void DeliveryLedger::Enqueue(const Settlement& settlement,
-                             std::optional<std::promise<Status>> promise) {
+void DeliveryLedger::Enqueue(Settlement settlement, std::optional<std::promise<Status>> promise) {
   const RecordPlace& place = settlement.place;
-  if (const auto held = held_.extract(place)) unseen_.erase(held.mapped().ticket);
+  if (const auto held = held_.extract(place)) {
+    unseen_.erase(held.mapped().ticket);
+    settlement.delivery_id = held.mapped().delivery_id;
+  }
   renewals_.erase(place);
   if (unanswered_.emplace(place, Unanswered{settlement, std::move(promise)}).second) {
     unsent_.push_back(place);
@@ -89,8 +90,10 @@ void DeliveryLedger::Enqueue(const Settlement& settlement,
 std::vector<Settlement> DeliveryLedger::TakeOutgoing(size_t most) {
   std::vector<Settlement> outgoing;
   while (outgoing.size() < most && !renewals_.empty()) {
-    outgoing.push_back(
-        {std::move(renewals_.extract(renewals_.begin()).value()), Settlement::Outcome::kRenew});
+    const RecordPlace place = renewals_.extract(renewals_.begin()).value();
+    outgoing.push_back({.place = place,
+                        .outcome = Settlement::Outcome::kRenew,
+                        .delivery_id = held_.at(place).delivery_id});
   }
   for (; outgoing.size() < most && !unsent_.empty(); unsent_.pop_front()) {
     const auto found = unanswered_.find(unsent_.front());
@@ -114,7 +117,7 @@ void DeliveryLedger::OnDelivery(QueueDelivery delivery) {
   if (held.ticket != 0 && !held.lost) NoteMishap(place, "was lost: it was delivered again");
   renewals_.erase(place);
   unseen_.erase(held.ticket);
-  held = {.ticket = ++tickets_};
+  held = {.ticket = ++tickets_, .delivery_id = delivery.id};
   delivery.ticket = held.ticket;
   unseen_.emplace(held.ticket, std::move(delivery));
 }
@@ -162,6 +165,7 @@ void DeliveryLedger::OnStreamEnded(bool has_returned_unseen) {
     const bool is_unseen = unseen_.contains(held.ticket);
     if (held.lost || (is_unseen && has_returned_unseen)) {
       unseen_.erase(held.ticket);
+      renewals_.erase(place);
       held_.erase(place);
     } else if (is_unseen) {  // its lock may be gone by the time that the program asks for it
       Enqueue({place, Settlement::Outcome::kReturn}, std::nullopt);

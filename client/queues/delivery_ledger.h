@@ -30,6 +30,8 @@ struct Settlement {
   RecordPlace place;
   Outcome outcome = Outcome::kAccept;
   std::optional<int64_t> delay_ms = std::nullopt;
+  std::string reason = {};
+  int64_t delivery_id = 0;
 };
 
 /// A future that has its value already.
@@ -42,8 +44,8 @@ class DeliveryLedger {
   // ---- for the program; QueueWorker says what each does ----
 
   std::optional<QueueDelivery> HandOut();
-  std::future<Status> Settle(const QueueDelivery& delivery, Settlement::Outcome outcome,
-                             std::optional<int64_t> delay_ms);
+  /// It fills in the settlement's place and delivery id.
+  std::future<Status> Settle(const QueueDelivery& delivery, Settlement settlement);
   Status Renew(const QueueDelivery& delivery);
   /// Settles all that the program has seen and not settled.
   void RetrySeen();
@@ -71,6 +73,7 @@ class DeliveryLedger {
  private:
   struct Held {
     uint64_t ticket = 0;
+    int64_t delivery_id = 0;
     std::optional<Error> lost = std::nullopt;
   };
   struct Unanswered {
@@ -85,7 +88,7 @@ class DeliveryLedger {
   /// nullptr: it is settled, or a later delivery has replaced it.
   const Held* Find(const QueueDelivery& delivery) const;
   /// Forgets the record, and queues the settlement unless one for that place is under way.
-  void Enqueue(const Settlement& settlement, std::optional<std::promise<Status>> promise);
+  void Enqueue(Settlement settlement, std::optional<std::promise<Status>> promise);
   Status Fail(Unanswered& unanswered, const Error& why);
   void NoteMishap(const RecordPlace& place, const std::string& what);
 

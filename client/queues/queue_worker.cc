@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/cut_text.h"
 #include "base/invalid.h"
 #include "base/utf8.h"
 #include "client/queues/worker_session.h"
@@ -15,6 +16,7 @@ namespace {
 // The bounds of queue.proto.
 constexpr size_t kMostQueueBytes = 1'024;
 constexpr size_t kMostQueueTopics = 100;
+constexpr size_t kMostReasonBytes = 500;
 constexpr int64_t kMostInFlight = 10'000;
 constexpr int64_t kLongestWorkMs = 86'400'000;
 constexpr int64_t kLongestDelayMs = 366 * kLongestWorkMs;
@@ -42,10 +44,15 @@ Status CheckWorkerOptions(const QueueWorkerOptions& options) {
 
 std::future<Status> SettleIn(WorkerSession& session, const QueueDelivery& delivery,
                              Settlement::Outcome outcome,
-                             std::optional<int64_t> delay_ms = std::nullopt) {
+                             std::optional<int64_t> delay_ms = std::nullopt,
+                             const std::string& reason = {}) {
   Status valid = session.fork_guard().Check();
   if (valid.ok() && delay_ms) valid = CheckWorkerNumber("delay_ms", *delay_ms, 0, kLongestDelayMs);
-  return valid.ok() ? session.Settle(delivery, outcome, delay_ms) : SettledAtOnce(valid);
+  if (!valid.ok()) return SettledAtOnce(valid);
+  return session.Settle(delivery, {.place = {},
+                                   .outcome = outcome,
+                                   .delay_ms = delay_ms,
+                                   .reason = CutText(ToUtf8(reason), kMostReasonBytes)});
 }
 
 }  // namespace
@@ -77,16 +84,20 @@ std::future<Status> QueueWorker::Ack(const QueueDelivery& delivery) {
 }
 
 std::future<Status> QueueWorker::Retry(const QueueDelivery& delivery,
-                                       std::optional<int64_t> delay_ms) {
-  return SettleIn(*session_, delivery, Settlement::Outcome::kRetry, delay_ms);
+                                       std::optional<int64_t> delay_ms, const std::string& reason) {
+  return SettleIn(*session_, delivery, Settlement::Outcome::kRetry, delay_ms, reason);
 }
 
-std::future<Status> QueueWorker::Reject(const QueueDelivery& delivery) {
-  return SettleIn(*session_, delivery, Settlement::Outcome::kReject);
+std::future<Status> QueueWorker::Reject(const QueueDelivery& delivery, const std::string& reason) {
+  return SettleIn(*session_, delivery, Settlement::Outcome::kReject, std::nullopt, reason);
 }
 
 std::future<Status> QueueWorker::Return(const QueueDelivery& delivery) {
   return SettleIn(*session_, delivery, Settlement::Outcome::kReturn);
+}
+
+std::future<Status> QueueWorker::Postpone(const QueueDelivery& delivery, int64_t delay_ms) {
+  return SettleIn(*session_, delivery, Settlement::Outcome::kReturn, delay_ms);
 }
 
 Status QueueWorker::Renew(const QueueDelivery& delivery) {

@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "client/routing/ask.h"
+#include "client/wire/plain_record.h"
 #include "jangada/v1/queue.grpc.pb.h"
 
 namespace jangada::client {
@@ -18,20 +19,10 @@ static_assert(static_cast<int>(Settlement::Outcome::kAccept) == v1::Settlement::
 
 /// Takes the bytes out of the message.
 QueueDelivery DeliveryFrom(v1::ReceiveResponse::Delivery& from) {
-  v1::Record& record = *from.mutable_record();
-  QueueDelivery to{
-      .where = {from.topic(), from.partition()},
-      .record = {.offset = record.offset(),
-                 .timestamp_ms = record.has_timestamp_ms() ? record.timestamp_ms() : -1},
-      .delivery_count = from.delivery_count()};
-  if (record.has_key()) to.record.key = std::move(*record.mutable_key());
-  if (record.has_value()) to.record.value = std::move(*record.mutable_value());
-  for (v1::RecordHeader& header : *record.mutable_headers()) {
-    RecordHeader& copy = to.record.headers.emplace_back();
-    copy.key = header.raw_key().empty() ? header.key() : header.raw_key();
-    if (header.has_value()) copy.value = std::move(*header.mutable_value());
-  }
-  return to;
+  return {.where = {from.topic(), from.partition()},
+          .record = PlainRecordFrom(*from.mutable_record()),
+          .delivery_count = from.delivery_count(),
+          .id = from.delivery_id()};
 }
 
 WorkerNews NewsFrom(v1::ReceiveResponse response) {
@@ -99,6 +90,8 @@ class GrpcReceiveStream final : public ReceiveStream {
       to.set_offset(from.place.offset);
       to.set_outcome(static_cast<v1::Settlement::Outcome>(from.outcome));
       if (from.delay_ms) to.set_delay_ms(*from.delay_ms);
+      to.set_delivery_id(from.delivery_id);
+      to.set_reason(from.reason);
     }
     const std::lock_guard lock(mutex_);
     if (is_shut_) return;

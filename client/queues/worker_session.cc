@@ -60,12 +60,10 @@ void WorkerSession::Wakeup() {
   changed_.notify_all();
 }
 
-std::future<Status> WorkerSession::Settle(const QueueDelivery& delivery,
-                                          Settlement::Outcome outcome,
-                                          std::optional<int64_t> delay_ms) {
+std::future<Status> WorkerSession::Settle(const QueueDelivery& delivery, Settlement settlement) {
   const std::lock_guard lock(mutex_);
   if (!refusal_.ok()) return SettledAtOnce(refusal_);
-  std::future<Status> settled = ledger_.Settle(delivery, outcome, delay_ms);
+  std::future<Status> settled = ledger_.Settle(delivery, std::move(settlement));
   WriteOn();
   return settled;
 }

@@ -28,8 +28,7 @@ class WorkerSession {
 
   Result<std::optional<QueueDelivery>> Next(int64_t timeout_ms);
   void Wakeup();
-  std::future<Status> Settle(const QueueDelivery& delivery, Settlement::Outcome outcome,
-                             std::optional<int64_t> delay_ms);
+  std::future<Status> Settle(const QueueDelivery& delivery, Settlement settlement);
   Status Renew(const QueueDelivery& delivery);
   std::string trouble() const;
   Status Close(int64_t timeout_ms);

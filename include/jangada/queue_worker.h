@@ -38,6 +38,7 @@ struct QueueDelivery {
   Record record = {};          // settling needs only its offset; the rest may be moved away
   int32_t delivery_count = 0;  // 1: the first
   uint64_t ticket = 0;         // tells this delivery from a later one of the same record
+  int64_t id = 0;              // the same for the nodes; 0 from an older one
 };
 
 class QueueWorker {
@@ -58,7 +59,7 @@ class QueueWorker {
   /// Ends one Next that waits, or else the next one. Not from a signal handler.
   void Wakeup();
 
-  // Each delivery gets one of the next four settlements. They do not block, and the next record
+  // Each delivery gets one of the next five settlements. They do not block, and the next record
   // comes without waiting for their sync. The future may be dropped; it holds:
   //   ok                   the outcome is synced on a majority of the replicas.
   //   kTimeout             it may have been written, or may yet be.
@@ -69,13 +70,17 @@ class QueueWorker {
   /// The record is done, and never comes again.
   std::future<Status> Ack(const QueueDelivery& delivery);
   /// The work has failed. Unless that was its last delivery, the record comes again after
-  /// `delay_ms` (up to a year), or else after the queue's back-off.
+  /// `delay_ms` (up to a year), or else after the queue's back-off. Otherwise it is dead, for
+  /// this `reason`.
   std::future<Status> Retry(const QueueDelivery& delivery,
-                            std::optional<int64_t> delay_ms = std::nullopt);
-  /// The record is dead.
-  std::future<Status> Reject(const QueueDelivery& delivery);
+                            std::optional<int64_t> delay_ms = std::nullopt,
+                            const std::string& reason = {});
+  /// The record is dead. Its dead letter and `jangada queue dead` show the reason.
+  std::future<Status> Reject(const QueueDelivery& delivery, const std::string& reason = {});
   /// The work has not begun: the record comes again, and this delivery does not count.
   std::future<Status> Return(const QueueDelivery& delivery);
+  /// The same, but the record comes again only after `delay_ms`, up to a year.
+  std::future<Status> Postpone(const QueueDelivery& delivery, int64_t delay_ms);
 
   /// The work goes on: max_work_ms begins again. Does not block. kFailedPrecondition: the record
   /// is known to be lost, so the work may stop; settle it all the same, which frees its room.

@@ -10,4 +10,4 @@ jangada_library(jangada_backup
     restore/backup_discovery.cc restore/offset_restore.cc restore/plan_losses.cc restore/restore_driver.cc
     restore/restore_plan.cc restore/restore_requests.cc
   PUBLIC jangada_broker jangada_bucket_objects jangada_messages
-  PRIVATE jangada_log)
+  PRIVATE jangada_log jangada_record_batch)

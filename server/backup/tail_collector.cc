@@ -87,6 +87,7 @@ void TailCollector::AddPartitions(ShardTail* tail) const {
       if (note->stable_offset) to->set_stable_offset(*note->stable_offset);
       to->set_chunks(std::move(note->chunks));
       to->set_queues(std::move(note->queues));
+      to->set_queues_patch(std::move(note->queues_patch));
       if (!note->block.empty()) {
         TailDirectory::Piece* piece = to->mutable_piece();
         piece->set_bytes(static_cast<int64_t>(note->block.size()));

@@ -198,6 +198,7 @@ void LocalQueues::Change(QueueChange change, Callback<Status> done) {
   if (const Status valid = CheckQueueName(*broker().metadata(), change.name); !valid.ok()) {
     return done(valid);
   }
+  if (broker().metadata()->feature_level < kLetterWriterFeatureLevel) change.requester = {};
   const std::string name = change.name;
   const bool needs_no_workers = change.kind != QueueChange::Kind::kConfigure;
   auto submit = [this, change = std::move(change),

@@ -52,6 +52,7 @@ PeerCall CallOf(const QueueOrder& order) {
   out.set_partition(order.where.partition);
   if (order.offset) out.set_offset(*order.offset);
   out.set_timestamp_ms(order.timestamp_ms);
+  queue_messages::ToProto(order.chosen, out.mutable_chosen());
   return {kOrderMethod, Bytes(out.SerializeAsString())};
 }
 
@@ -78,13 +79,14 @@ Result<Question> DecodeHeartbeat(const Bytes& payload) {
 
 Result<Question> DecodeOrder(const Bytes& payload) {
   TRY_ASSIGN(const auto in, ParseAs<v1::PeerQueueOrder>(payload));
-  if (in.kind() > static_cast<uint32_t>(QueueOrder::Kind::kRedrive)) {
+  if (in.kind() > static_cast<uint32_t>(QueueOrder::Kind::kListDead)) {
     return Error{ErrorCode::kUnsupportedVersion, "this node does not know that order for a queue"};
   }
   QueueOrder order{.kind = static_cast<QueueOrder::Kind>(in.kind()),
                    .queue = in.queue(),
                    .where = {in.topic(), in.partition()},
-                   .timestamp_ms = in.timestamp_ms()};
+                   .timestamp_ms = in.timestamp_ms(),
+                   .chosen = queue_messages::FromProto(in.chosen())};
   if (in.has_offset()) order.offset = in.offset();
   return Question(std::move(order));
 }

@@ -1,5 +1,7 @@
 #include "server/broker/queue_messages.h"
 
+#include <algorithm>
+
 #include "base/utf8.h"
 
 namespace jangada::server::queue_messages {
@@ -35,6 +37,10 @@ void ToProto(const QueueBacklog& backlog, v1::QueueBacklog* out) {
   out->set_has_workers(backlog.has_workers);
   out->set_hindrance(static_cast<v1::QueueBacklog::Hindrance>(backlog.stall_reason));
   out->set_hindrance_detail(ToUtf8(backlog.stall_detail));
+  out->set_recently_accepted(backlog.recently_accepted);
+  out->set_recently_dead(backlog.recently_dead);
+  out->set_growing_ms(backlog.growing_ms);
+  out->set_delay_exceeds_retention(backlog.delay_exceeds_retention);
 }
 
 QueueBacklog FromProto(const v1::QueueBacklog& in) {
@@ -57,7 +63,11 @@ QueueBacklog FromProto(const v1::QueueBacklog& in) {
           .stalled_ms = in.stalled_ms(),
           .has_workers = in.has_workers(),
           .stall_reason = static_cast<QueueStallReason>(in.hindrance()),
-          .stall_detail = in.hindrance_detail()};
+          .stall_detail = in.hindrance_detail(),
+          .recently_accepted = in.recently_accepted(),
+          .recently_dead = in.recently_dead(),
+          .growing_ms = in.growing_ms(),
+          .delay_exceeds_retention = in.delay_exceeds_retention()};
 }
 
 void ToProto(const QueueMember& member, v1::QueueWorker* out) {
@@ -93,20 +103,44 @@ void ToProto(const Result<QueueOutcome>& outcome, v1::QueueOutcome* out) {
   out->set_redriven(outcome->redriven);
   out->set_still_dead(outcome->still_dead);
   out->set_gone(outcome->gone);
-  for (const OffsetRange& range : outcome->gone_offsets) {
-    v1::QueueOutcome::Range* to = out->add_gone_offsets();
-    to->set_first(range.first);
-    to->set_last(range.end - 1);
+  ToProto(outcome->gone_offsets, out->mutable_gone_offsets());
+  out->set_stop_cause(ToUtf8(outcome->stop_cause));
+  out->set_discarded(outcome->discarded);
+  for (const ListedDeadRecord& dead : outcome->dead) {
+    v1::DeadRecord* to = out->add_dead();
+    to->set_offset(dead.offset);
+    to->set_reason(ToUtf8(dead.reason));
   }
 }
 
 Result<QueueOutcome> FromProto(const v1::QueueOutcome& in) {
   if (in.has_error()) return Error{CodeNamed(in.error().code()), in.error().message()};
-  QueueOutcome outcome{in.start_offset(), in.redriven(), in.still_dead(), in.gone()};
-  for (const v1::QueueOutcome::Range& range : in.gone_offsets()) {
-    outcome.gone_offsets.push_back({range.first(), range.last() + 1});
-  }
+  QueueOutcome outcome{.start_offset = in.start_offset(),
+                       .redriven = in.redriven(),
+                       .still_dead = in.still_dead(),
+                       .gone = in.gone(),
+                       .gone_offsets = FromProto(in.gone_offsets()),
+                       .stop_cause = in.stop_cause(),
+                       .discarded = in.discarded()};
+  for (const v1::DeadRecord& dead : in.dead())
+    outcome.dead.push_back({dead.offset(), dead.reason()});
   return outcome;
+}
+
+void ToProto(const std::vector<OffsetRange>& ranges, Ranges* out) {
+  for (const OffsetRange& range : ranges) {
+    v1::QueueOutcome::Range* to = out->Add();
+    to->set_first(range.first);
+    to->set_last(range.end - 1);
+  }
+}
+
+std::vector<OffsetRange> FromProto(const Ranges& in) {
+  std::vector<OffsetRange> ranges;
+  for (const v1::QueueOutcome::Range& range : in) {
+    ranges.push_back({range.first(), std::min(range.last(), INT64_MAX - 1) + 1});
+  }
+  return ranges;
 }
 
 }  // namespace jangada::server::queue_messages

@@ -18,4 +18,8 @@ QueueMember FromProto(const v1::QueueWorker& in);
 void ToProto(const Result<QueueOutcome>& outcome, v1::QueueOutcome* out);
 Result<QueueOutcome> FromProto(const v1::QueueOutcome& in);
 
+using Ranges = google::protobuf::RepeatedPtrField<v1::QueueOutcome::Range>;
+void ToProto(const std::vector<OffsetRange>& ranges, Ranges* out);
+std::vector<OffsetRange> FromProto(const Ranges& in);
+
 }  // namespace jangada::server::queue_messages

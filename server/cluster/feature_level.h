@@ -37,7 +37,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 11: restores and recoveries fence producers
     {.peer_protocol = 1, .store_format = 5},  // 12: queues; identity providers
     {.peer_protocol = 1, .store_format = 5},  // 13: backup and tiering in a bucket
-    {.peer_protocol = 1, .store_format = 5},  // 14: a restore keeps transactions whole
+    {.peer_protocol = 1, .store_format = 5},  // 14: whole transactions in a restore; kept locks
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -101,6 +101,12 @@ inline constexpr uint32_t kStampsFeatureLevel = 14;
 inline constexpr uint32_t kBucketRepairFeatureLevel = 14;
 /// A node's status says whether it has a bucket. Nothing is stored for it.
 inline constexpr uint32_t kBucketStatusFeatureLevel = 14;
+/// A queue's commands have locks and reasons, a tail may have a patch of its state, and the
+/// controller records who named its topic of dead letters.
+inline constexpr uint32_t kLockHandoverFeatureLevel = 14;
+inline constexpr uint32_t kDeadReasonsFeatureLevel = 14;
+inline constexpr uint32_t kQueuePatchFeatureLevel = 14;
+inline constexpr uint32_t kLetterWriterFeatureLevel = 14;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -149,6 +155,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Command.change_backup", .level = 13},
     {.field = "jangada.v1.controller.Image.backup", .level = 13},
     {.field = "jangada.v1.controller.Backup.Restore.last_tails", .level = 14},
+    {.field = "jangada.v1.controller.AlterQueue.requester", .level = 14},
+    {.field = "jangada.v1.controller.Queue.letter_writer", .level = 14},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

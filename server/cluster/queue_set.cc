@@ -98,6 +98,13 @@ Result<QueueInfo> Configured(const ClusterMetadata& metadata, const QueueChange&
   }
   TRY_ASSIGN(queue.config, ParseQueueConfig(queue.configs));
   if (change.configs.contains(kDeadLetterTopicKey)) TRY(CheckDeadLetterTopic(metadata, queue));
+  // Who named the topic stays its writer, unless no ACL has ever been applied to that user.
+  const bool takes_over =
+      change.configs.contains(kDeadLetterTopicKey) || !queue.letter_writer.was_authorized;
+  if (change.kind == QueueChange::Kind::kConfigure && takes_over) {
+    queue.letter_writer = change.requester;
+  }
+  if (queue.config.dead_letter_topic.empty()) queue.letter_writer = {};
   return queue;
 }
 

@@ -32,6 +32,23 @@ struct QueueBinding {
   friend bool operator==(const QueueBinding&, const QueueBinding&) = default;
 };
 
+/// Who has asked for a change, as ACLs know a caller. Empty: that is not known.
+struct Requester {
+  std::string principal = {};
+  std::string former_principal = {};
+  std::string host = {};
+  std::vector<std::string> groups = {};  // sorted
+  bool is_super_user = false;
+  bool was_authorized = false;  // ACLs were enforced then
+
+  bool empty() const { return principal.empty(); }
+  static void Fields(auto& m, auto& v) {
+    v(m.principal), v(m.former_principal), v(m.host), v(m.groups), v(m.is_super_user),
+        v(m.was_authorized);
+  }
+  friend bool operator==(const Requester&, const Requester&) = default;
+};
+
 struct QueueInfo {
   std::string name;
   std::string owner = {};  // the user whose share it takes
@@ -39,6 +56,8 @@ struct QueueInfo {
   std::map<std::string, std::string> configs = {};  // only what was set
   QueueConfig config = {};                          // what follows from those
   std::map<GroupId, QueueBinding> topics = {};      // by KeyOf; some may be deleted
+  /// Dead letters are written with this user's rights, and count towards its quota.
+  Requester letter_writer = {};
 
   /// The topics that it reads and that are not deleted, in the order of their creation.
   std::vector<std::shared_ptr<const TopicInfo>> LiveTopics(const ClusterMetadata& metadata) const;
@@ -80,8 +99,10 @@ struct QueueChange {
   std::map<std::string, std::optional<std::string>> configs = {};
   int64_t date_ms = 0;                   // with kBind, for a start that lies some time ago
   std::optional<int64_t> start_ms = {};  // with kBind, in the place of the queue's setting
+  Requester requester = {};              // with kConfigure, from kLetterWriterFeatureLevel on
   static void Fields(auto& m, auto& v) {
     v(m.kind), v(m.name), v(m.owner), v(m.topics), v(m.configs), v(m.date_ms), v(m.start_ms);
+    v.Trailing(m.requester);
   }
   friend bool operator==(const QueueChange&, const QueueChange&) = default;
 };

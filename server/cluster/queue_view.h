@@ -57,6 +57,11 @@ struct QueueBacklog {
   bool has_workers = false;   // one has asked within the last minute
   QueueStallReason stall_reason = QueueStallReason::kNone;
   std::string stall_detail = {};
+  // Within the last ten minutes, under this leader.
+  int64_t recently_accepted = 0;
+  int64_t recently_dead = 0;
+  int64_t growing_ms = 0;  // for so long `waiting` has grown
+  bool delay_exceeds_retention = false;
 
   int64_t unfinished() const { return waiting + in_flight + delayed + dying; }
 
@@ -78,6 +83,10 @@ struct QueueBacklog {
     oldest_age_ms = std::max(oldest_age_ms, other.oldest_age_ms);
     stalled_ms = std::max(stalled_ms, other.stalled_ms);
     has_workers = has_workers || other.has_workers;
+    recently_accepted += other.recently_accepted;
+    recently_dead += other.recently_dead;
+    growing_ms = std::max(growing_ms, other.growing_ms);
+    delay_exceeds_retention = delay_exceeds_retention || other.delay_exceeds_retention;
     if (other.stall_reason > stall_reason) {
       stall_reason = other.stall_reason;
       stall_detail = other.stall_detail;

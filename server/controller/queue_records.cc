@@ -3,6 +3,27 @@
 #include <utility>
 
 namespace jangada::server::record {
+namespace {
+
+void WriteRequester(const Requester& who, v1::controller::Requester* out) {
+  out->set_principal(who.principal);
+  out->set_former_principal(who.former_principal);
+  out->set_host(who.host);
+  out->mutable_groups()->Assign(who.groups.begin(), who.groups.end());
+  out->set_is_super_user(who.is_super_user);
+  out->set_was_authorized(who.was_authorized);
+}
+
+Requester ReadRequester(const v1::controller::Requester& in) {
+  return {.principal = in.principal(),
+          .former_principal = in.former_principal(),
+          .host = in.host(),
+          .groups = {in.groups().begin(), in.groups().end()},
+          .is_super_user = in.is_super_user(),
+          .was_authorized = in.was_authorized()};
+}
+
+}  // namespace
 
 void Write(const AlterQueue& body, v1::controller::Command* out) {
   const QueueChange& change = body.change;
@@ -19,6 +40,7 @@ void Write(const AlterQueue& body, v1::controller::Command* out) {
   to->set_date_ms(change.date_ms);
   to->set_names_start(change.start_ms.has_value());
   to->set_start_ms(change.start_ms.value_or(0));
+  if (!change.requester.empty()) WriteRequester(change.requester, to->mutable_requester());
 }
 
 AlterQueue ReadAlterQueue(const v1::controller::AlterQueue& in, bool* good) {
@@ -32,6 +54,7 @@ AlterQueue ReadAlterQueue(const v1::controller::AlterQueue& in, bool* good) {
     change.configs[one.key()] = one.unset() ? std::nullopt : std::optional(one.value());
   }
   if (in.names_start()) change.start_ms = in.start_ms();
+  change.requester = ReadRequester(in.requester());
   return {std::move(change)};
 }
 
@@ -41,6 +64,9 @@ void WriteQueues(const QueueSet& set, v1::controller::Image* out) {
     to->set_name(name);
     to->set_owner(queue->owner);
     to->set_exists(queue->exists);
+    if (!queue->letter_writer.empty()) {
+      WriteRequester(queue->letter_writer, to->mutable_letter_writer());
+    }
     to->mutable_configs()->insert(queue->configs.begin(), queue->configs.end());
     for (const auto& [key, binding] : queue->topics) {
       v1::controller::Queue::Binding* one = to->add_topics();
@@ -64,6 +90,7 @@ std::shared_ptr<const QueueSet> ReadQueues(const v1::controller::Image& in, bool
     for (const v1::controller::Queue::Binding& one : from.topics()) {
       queue.topics[GroupId(one.first_group())] = {one.id(), one.partitions(), one.start_ms()};
     }
+    queue.letter_writer = ReadRequester(from.letter_writer());
     set->Put(std::make_shared<const QueueInfo>(std::move(queue)));
   }
   return set;

@@ -1,8 +1,10 @@
 // The causes that concern queues. They are the applications' troubles, so all are notices. Each
 // kind has one line, which names its queues.
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "server/diagnosis/cause_list.h"
 #include "server/diagnosis/stuck_queues.h"
@@ -15,12 +17,15 @@ template <class Test>
 void FindQueuesThat(const Assessment& all, Test test, Finding finding, CauseList& causes) {
   std::set<std::string> names;
   int64_t waiting = 0;
+  std::string detail;
   for (const auto& [id, node] : all.nodes) {
     if (node.report == nullptr) continue;
     for (const v1::QueueBacklog& queue : node.report->queues()) {
       if (!test(queue)) continue;
       names.insert(Shown(queue.queue()));
       waiting += queue.waiting();
+      // The longest is one that names a user.
+      if (queue.hindrance_detail().size() > detail.size()) detail = queue.hindrance_detail();
     }
   }
   if (names.empty()) return;
@@ -29,6 +34,8 @@ void FindQueuesThat(const Assessment& all, Test test, Finding finding, CauseList
   finding.what = (is_one ? "queue " : "queues ") + Listed({names.begin(), names.end()}) +
                  (is_one ? " has " : " have ") + finding.what;
   if (finding.impact.empty()) finding.impact = Counted(waiting, "{record waits|records wait}");
+  if (std::string_view(finding.kind) == "queue_full" && !detail.empty())
+    finding.impact += "; " + detail;
   causes.Add(finding);
 }
 
@@ -78,6 +85,24 @@ void FindQueueCauses(const Assessment& all, CauseList& causes) {
                  {.kind = "queue_abandoned",
                   .what = "had no workers for a minute or more",
                   .next = "start them, or if they are not needed: jangada queue delete"},
+                 causes);
+  FindQueuesThat(
+      all, HasManyDeaths,
+      {.kind = "queue_jobs_dying",
+       .what = "had a tenth or more of the jobs die within the last ten minutes",
+       .impact = "dead jobs are not done until they are redriven",
+       .next = "see why with jangada queue dead; mend the workers, then: jangada queue redrive"},
+      causes);
+  FindQueuesThat(all, FallsBehind,
+                 {.kind = "queue_falling_behind",
+                  .what = "been falling behind for a minute or more",
+                  .next = "add workers, or make them quicker"},
+                 causes);
+  FindQueuesThat(all, std::mem_fn(&v1::QueueBacklog::delay_exceeds_retention),
+                 {.kind = "queue_delay_exceeds_retention",
+                  .what = "a delayed job that retention is going to remove before it is due",
+                  .impact = "no worker would get it",
+                  .next = "raise retention.ms of the topic that jangada queue describe names"},
                  causes);
   FindQueuesThat(all, LosesRecords,
                  {.kind = "queue_loses_records",

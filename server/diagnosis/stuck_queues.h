@@ -13,6 +13,21 @@ inline bool IsStalled(const v1::QueueBacklog& queue) {
   return queue.stalled_ms() >= kStalledMs;
 }
 
+/// At least ten records have died lately, and a tenth of those that were finished.
+inline bool HasManyDeaths(const v1::QueueBacklog& queue) {
+  constexpr int64_t kFewestDeaths = 10;
+  constexpr int64_t kAcceptedPerDeath = 9;
+  return queue.recently_dead() >= kFewestDeaths &&
+         queue.recently_dead() >= queue.recently_accepted() / kAcceptedPerDeath;
+}
+
+inline bool FallsBehind(const v1::QueueBacklog& queue) {
+  constexpr int64_t kGrowingMs = 60'000;
+  constexpr int64_t kHarmlessAgeMs = 15'000;
+  return queue.has_workers() && !IsStalled(queue) && queue.growing_ms() >= kGrowingMs &&
+         queue.oldest_age_ms() >= kHarmlessAgeMs;
+}
+
 inline bool LosesRecords(const v1::QueueBacklog& queue) {
   constexpr int64_t kLossRememberedMs = 3'600'000;
   return queue.lost_ago_ms() >= 0 && queue.lost_ago_ms() < kLossRememberedMs;

@@ -34,7 +34,7 @@ jangada_library(jangada_grpc
     groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc groups/group_stream.cc
     groups/incremental_member.cc
     queues/held_deliveries.cc queues/queue_service.cc queues/queue_stream.cc queues/queue_worker.cc
-    queues/leader_service.cc queues/record_feed.cc
+    queues/leader_service.cc queues/record_feed.cc queues/settlement_sender.cc
     transactions/transaction_convert.cc transactions/transaction_list.cc transactions/transaction_service.cc
     admin/admin_service.cc admin/cluster_config_service.cc admin/describe_partitions.cc admin/maintenance_service.cc
     admin/await_followers.cc admin/backup_service.cc admin/compact_topic.cc admin/quota_service.cc

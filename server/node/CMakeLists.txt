@@ -11,7 +11,7 @@ jangada_library(jangada_node_bucket COLD SOURCES node_bucket.cc PUBLIC jangada_c
 # The composition root: threads, files, ports.
 jangada_library(jangada_node
   SOURCES checks/footing.cc checks/option_report.cc checks/run_history.cc checks/self_check.cc identity/log_presence.cc identity/restore.cc process/allowance.cc process/health_check.cc
-    kafka_listeners.cc adapters/backup_stats.cc adapters/local_quotas.cc adapters/local_sampler.cc adapters/unused_removal.cc adapters/local_security.cc process/memory_trimmer.cc node.cc node_cleaner.cc node_files.cc node_monitor.cc node_sizes.cc
+    kafka_listeners.cc adapters/backup_stats.cc adapters/local_letter_gate.cc adapters/local_quotas.cc adapters/local_sampler.cc adapters/unused_removal.cc adapters/local_security.cc process/memory_trimmer.cc node.cc node_cleaner.cc node_files.cc node_monitor.cc node_sizes.cc
   PUBLIC jangada_node_bucket jangada_node_services
   PRIVATE jangada_cleaner jangada_commit jangada_console jangada_grpc jangada_grpc_tls jangada_http jangada_kafka jangada_log_level jangada_messages jangada_monitoring jangada_quotas jangada_security jangada_threads jangada_peer jangada_log)
 

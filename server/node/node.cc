@@ -23,6 +23,7 @@
 #include "server/kafka/net/listener.h"
 #include "server/net/connection_table.h"
 #include "server/node/adapters/local_admin.h"
+#include "server/node/adapters/local_letter_gate.h"
 #include "server/node/adapters/local_maintenance.h"
 #include "server/node/adapters/local_quotas.h"
 #include "server/node/adapters/local_recovery.h"
@@ -132,6 +133,7 @@ struct Node::Impl {
   std::unique_ptr<storage::S3Store> bucket;       // likewise; null: the node has none
   std::unique_ptr<security::Security> security;
   quotas::Throttle throttle;
+  std::unique_ptr<LocalLetterGate> letter_gate;
   // Made with the APIs; but what partitions still hold of Kafka calls refers to it.
   std::unique_ptr<kafka::Dispatcher> kafka_dispatcher;
   const std::shared_ptr<kafka::ProduceWaits> produce_waits =
@@ -215,11 +217,14 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
   transport = std::make_unique<PeerTransport>(services->IdentityForPeers(), services->sink(),
                                               grpc_tls.get());
   const size_t room = allowance.Scale(queues::QueueMemory::kMaxRuns);
+  letter_gate = std::make_unique<LocalLetterGate>(*security, throttle);
   NodeServices::Surroundings surroundings{
       .store = *store,
       .network = *transport,
       .shards = {},
-      .base = {.workers = &workers, .queue_memory = std::make_shared<queues::QueueMemory>(room)},
+      .base = {.workers = &workers,
+               .queue_memory = std::make_shared<queues::QueueMemory>(room),
+               .letter_gate = letter_gate.get()},
       .coordinator_bytes = allowance.Scale(groups::kMaxShardBytes),
       .on_status_round = [this] { watch->Look(); },
       // Before that a client might be told of old topics and nodes, and believe it for minutes.

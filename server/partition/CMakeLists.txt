@@ -12,7 +12,8 @@ jangada_library(jangada_partition
           queues/dead_letter_writer.cc queues/dead_letters.cc queues/delivery_table.cc queues/due_record_cache.cc
           queues/local_read_fallback.cc queues/partition_queues.cc queues/queue_leader.cc queues/queue_states.cc
           queues/redriver.cc queues/settle_journal.cc queues/unpacked_batch.cc queues/watchers.cc
-  PUBLIC jangada_bucket jangada_replication jangada_cluster jangada_workers
+          queues/backlog_trend.cc queues/longest_delay.cc queues/run_counts.cc
+  PUBLIC jangada_bucket jangada_replication jangada_cluster jangada_workers jangada_quotas
   PRIVATE jangada_cleaner jangada_record_batch jangada_log jangada_visible_batches)
 
 # What the gRPC API makes of a fetch.

@@ -59,6 +59,7 @@ class Partition::Machine final : public StateMachine {
     return {};
   }
   void OnLeaderReady(raft::Term) override { partition_.OnLeaderReady(); }
+  void OnTransferBegins() override { partition_.queues_.OnTransferBegins(); }
   void OnLeadershipLost() override { partition_.OnLeadershipLost(); }
 
  private:
@@ -90,6 +91,7 @@ void Partition::OnCommand(const PartitionCommand& command) {
   if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) lost_batches_.OnGivenUp(*give_up);
   if (const auto* open = std::get_if<queues::OpenQueue>(&command)) queues_.OnReplaced(open->id);
   if (const auto* close = std::get_if<queues::CloseQueue>(&command)) queues_.OnReplaced(close->id);
+  if (const auto* settle = std::get_if<queues::SettleQueue>(&command)) queues_.OnSettled(*settle);
   queues_.CountRuns();
   if (!std::holds_alternative<bucket::BucketCommand>(command)) core_.CountQueueChange();
   if (restorer_ != nullptr && !core_.is_restoring()) OnLeaderReady();

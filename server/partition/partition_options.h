@@ -41,7 +41,8 @@ struct PartitionOptions {
   int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
   queues::QueueHost* queue_host = nullptr;  // null: the partition serves no queue
   std::shared_ptr<queues::QueueMemory> queue_memory = {};  // the node's; set with the host
-  bucket::Bucket* bucket = nullptr;                        // the node's; null: it has none
+  queues::LetterGate* letter_gate = nullptr;  // the node's; null: all dead letters may be written
+  bucket::Bucket* bucket = nullptr;           // the node's; null: it has none
   Uuid topic_id = {};
   bool is_restored = false;  // from a bucket, now or earlier: producers may be older than its log
   bool awaits_restore = false;    // it serves once its log says that the restore has ended

@@ -299,6 +299,7 @@ void Replica::ProposeMembership(const raft::MembershipTarget& target,
 Status Replica::TransferLeadership(NodeId to) {
   TRY(CheckRunning());
   Touch();
+  if (IsReadyLeader() && to != core_.options().raft.self) machine_->OnTransferBegins();
   const Status status = core_->TransferLeadership(to);
   ScheduleTurn();
   return status;

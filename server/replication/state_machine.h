@@ -47,6 +47,9 @@ class StateMachine {
 
   /// This replica leads, and this term's no-op is committed and applied: it may serve.
   virtual void OnLeaderReady(raft::Term term) = 0;
+  /// The ready leader is about to hand its leadership over, which may fail. What it proposes now
+  /// reaches its successor; then proposals are refused until the transfer has ended.
+  virtual void OnTransferBegins() {}
   /// It no longer leads (also called if it led without ever being ready). Proposals that it had
   /// accepted may still commit.
   virtual void OnLeadershipLost() = 0;

@@ -14,9 +14,11 @@ void AddTroubledQueues(const std::vector<QueueBacklog>& sums, v1::NodeReport& re
     if (report.queues_size() == kMaxReportedQueues) return;
     v1::QueueBacklog queue;
     queue_messages::ToProto(sum, &queue);
-    queue.clear_hindrance_detail();  // it may name a topic that the caller may not see
+    // The other details may name a topic that the caller may not see.
+    if (sum.stall_reason != QueueStallReason::kFull) queue.clear_hindrance_detail();
     if (sum.stall_reason != QueueStallReason::kNone || diagnosis::IsStalled(queue) ||
-        diagnosis::LosesRecords(queue)) {
+        diagnosis::LosesRecords(queue) || diagnosis::HasManyDeaths(queue) ||
+        diagnosis::FallsBehind(queue) || sum.delay_exceeds_retention) {
       *report.add_queues() = std::move(queue);
     }
   }

@@ -6,28 +6,57 @@
     accepted JOB            that was answered
     stored JOB NUMBER       at the end, the topic holds it
     letter JOB NUMBER       at the end, it has this dead letter
+    ready JOB SECOND        from then on it is due, and no worker holds it: it was written without a date, or retried
+    got JOB SECOND          a worker has got it
+    served PARTITION 0 SECOND   a second queue of the topic, whose worker accepts all at once, has got a job from there
+    skipped 0 OFFSET        a topic was created again, and its queue finished this job without a worker seeing it
+        remade 0 0              all jobs of such a topic were seen
     finished
+
+Workers always have room. So a job that is ready must come within LONGEST_WAIT of the seconds in which its partition
+served the second queue: whatever holds it up for longer is no fault of the machines, but another job.
 
 Standard library only.
 """
 
+import bisect
 import collections
 import pathlib
 from collections.abc import Iterable, Iterator, Sequence
 
 JOBS, LETTERS = TOPICS = ("chaos-jobs", "chaos-letters")
 LONGEST_DELAY_MS = 20_000
+# Seconds. A delivery that is lost on its way costs a lock of 10 s, and that can happen twice in a row.
+LONGEST_WAIT = 25
 SLACK_MS = 2_000  # with a wrong clock on one node
 WRONG_DATES = "wrong-dates.txt"  # beside the history: from when to when most nodes' clocks may have been wrong
 
 Job = tuple[int, int]
+Events = dict[str, list[tuple[Job, list[int]]]]  # by kind
 
 
-def findings(lines: Iterable[str], wrong_dates: Sequence[tuple[int, int]] = ()) -> Iterator[tuple[str, Job | None]]:
-    events: dict[str, list[tuple[Job, list[int]]]] = collections.defaultdict(list)
+def waits(events: Events) -> Iterator[tuple[Job, int]]:
+    """For each time that a job was ready, the seconds until its next delivery in which its partition served."""
+    served, got = collections.defaultdict(list), collections.defaultdict(list)
+    for (partition, _), (second,) in sorted(events["served"]):
+        served[partition].append(second)
+    for job, (second,) in sorted(events["got"]):
+        got[job].append(second)
+    for job, (second,) in events["ready"]:
+        if (later := bisect.bisect_left(got[job], second)) < len(got[job]):
+            yield job, bisect.bisect_left(served[job[0]], got[job][later]) - bisect.bisect(served[job[0]], second)
+
+
+def parse(lines: Iterable[str]) -> Events:
+    events: Events = collections.defaultdict(list)
     for kind, *words in map(str.split, lines):
         partition, offset, *more = map(int, words or (0, 0))
         events[kind].append(((partition, offset), more))
+    return events
+
+
+def findings(lines: Iterable[str], wrong_dates: Sequence[tuple[int, int]] = ()) -> Iterator[tuple[str, Job | None]]:
+    events = parse(lines)
     if not events["finished"]:
         yield "unfinished", None
         return
@@ -40,6 +69,8 @@ def findings(lines: Iterable[str], wrong_dates: Sequence[tuple[int, int]] = ()) 
     yield from (("accepted and dead", job) for job in accepted if letters[job])
     yield from (("doubled letter", job) for job, count in letters.items() if count > 1)
     yield from (("wrong letter", job) for job, number in events["letter"] if stored.get(job) != number)
+    yield from (("skipped", job) for job, _ in events["skipped"])
+    yield from (("held up", job) for job, seconds in waits(events) if seconds > LONGEST_WAIT)
     for job, (due_ms, by_ms) in events["early"]:
         if by_ms > SLACK_MS and not any(start <= due_ms <= end + LONGEST_DELAY_MS for start, end in wrong_dates):
             yield "early", job
@@ -53,4 +84,6 @@ def judge(history: pathlib.Path) -> tuple[bool, str]:
     if found:
         return False, f"{len(found)} anomalies: " + ", ".join(f"{what} {job}" for what, job in found[:10])
     counts = collections.Counter(line.partition(" ")[0] for line in lines)
-    return True, f"{counts['stored']} jobs, {counts['accepted']} answered acceptances, {counts['letter']} dead letters"
+    longest = max([0, *(seconds for _, seconds in waits(parse(lines)))])
+    return True, (f"{counts['stored']} jobs, {counts['accepted']} answered acceptances, {counts['letter']} dead letters, "
+                  f"{counts['remade']} topics created again; the longest wait took {longest} s")

@@ -20,9 +20,16 @@ class QueueCheckTest(unittest.TestCase):
     def test_each_broken_promise_is_named(self):
         for line, kind in {"sent 0 3 13": "lost record", "stored 1 0 14": "lost job", "accepted 0 0": "accepted twice",
                            "accepted 0 2": "accepted and dead", "letter 0 2 12": "doubled letter",
-                           "letter 0 1 99": "wrong letter", "early 0 1 500000 2001": "early"}.items():
+                           "letter 0 1 99": "wrong letter", "early 0 1 500000 2001": "early",
+                           "skipped 0 1": "skipped"}.items():
             self.assertEqual(kinds(line), {kind})
         self.assertEqual(list(queue_check.findings(GOOD)), [("unfinished", None)])
+
+    def test_a_ready_job_waits_only_while_its_partition_serves_nobody(self):
+        waited = ("ready 0 1 100", "got 0 1 99", "got 0 1 200")
+        self.assertEqual(kinds(*waited, *(f"served 1 0 {second}" for second in range(300))), set())
+        self.assertEqual(kinds(*waited, *(f"served 0 0 {second}" for second in range(175, 300))), set())
+        self.assertEqual(kinds(*waited, *(f"served 0 0 {second}" for second in range(174, 300))), {"held up"})
 
     def test_a_job_may_be_early_only_if_it_waited_while_most_clocks_were_wrong(self):
         self.assertEqual(kinds("early 0 1 500000 9000", wrong_dates=[(490_000, 495_000)]), set())

@@ -1,6 +1,6 @@
 """The chaos lab's workload of a queue. A producer sends jobs, a fifth of them with a date. Workers of our Python
-package and of stock librdkafka accept, retry and reject them, and leave and come again. queue_check.py describes the
-history.
+package and of stock librdkafka accept, retry and reject them, and leave and come again. Some jobs always fail,
+and some outlast a restart. queue_check.py describes the history.
 """
 
 import functools
@@ -14,7 +14,7 @@ import confluent_kafka
 import jangada
 from confluent_kafka import AcknowledgeType
 
-from tests.chaos import queue_check, steering
+from tests.chaos import queue_check, remade_queue, steering
 from tests.chaos.queue_check import JOBS, LETTERS, Job
 from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
 
@@ -22,15 +22,26 @@ QUEUE = "chaos-workers"
 SETTINGS = {"errors.deadletterqueue.topic.name": LETTERS, "errors.deadletterqueue.copy.record.enable": "true",
             "share.deliver.at.enable": "true", "share.record.lock.duration.ms": "10000", "share.retry.backoff.ms": "0"}
 WORKER_SECONDS = (5, 40)  # how long a worker stays
+CONTROL_QUEUE = "chaos-control"
+DELIVERY_LIMIT = 5
 IN_FLIGHT = 20
+FAILING_EVERY, LONG_EVERY = 53, 401  # by the jobs' numbers
+LONG_SECONDS = 25
+MOST_LONG_JOBS = 5  # of one worker
 WEIGHTS = {AcknowledgeType.ACCEPT: 12, AcknowledgeType.RELEASE: 7, AcknowledgeType.REJECT: 1}
+
+
+def second() -> int:
+    return int(time.monotonic())
 
 
 class Workload:
     def __init__(self, run: steering.Run) -> None:
         self.run = run
+        self.got: set[Job] = set()
         self.client = jangada.Client(run.options.grpc)
         self.client.create_queue(QUEUE, JOBS, configs=SETTINGS)
+        self.client.create_queue(CONTROL_QUEUE, JOBS)
 
     def keep_sending(self, chance: random.Random) -> None:
         with jangada.Producer(self.client) as producer:
@@ -45,21 +56,27 @@ class Workload:
                 except jangada.JangadaError:
                     self.run.count("failed")
                 else:
-                    delivery.add_done_callback(functools.partial(self.on_sent, number))
+                    delivery.add_done_callback(functools.partial(self.on_sent, number, bool(headers)))
 
-    def on_sent(self, number: int, delivery: jangada.Delivery) -> None:
+    def on_sent(self, number: int, has_date: bool, delivery: jangada.Delivery) -> None:
         if error := delivery.exception():
             return self.run.count("unknown" if error.maybe_done else "failed")
         written = delivery.result()
         if written.offset >= 0:
             self.run.record("sent", written.partition, written.offset, number)
+            if not has_date and (written.partition, written.offset) not in self.got:
+                self.run.record("ready", written.partition, written.offset, second())
         self.run.count("acked")
 
-    def decide(self, job: Job, headers: dict[str, bytes | None], chance: random.Random) -> AcknowledgeType:
+    def decide(self, job: Job, number: int, headers: dict[str, bytes | None], chance: random.Random) -> AcknowledgeType:
         self.run.count("polled")
+        self.got.add(job)
+        self.run.record("got", *job, second())
         due_ms = int(headers.get("jangada-deliver-at") or 0)
         if (early_ms := due_ms - round(1000 * time.time())) > 0:
             self.run.record("early", *job, due_ms, early_ms)
+        if number % FAILING_EVERY == 0:
+            return AcknowledgeType.RELEASE
         [verdict] = chance.choices(list(WEIGHTS), list(WEIGHTS.values()))
         if verdict == AcknowledgeType.ACCEPT:
             self.run.record("accepting", *job)
@@ -67,18 +84,42 @@ class Workload:
 
     def work_through_grpc(self, until: float, chance: random.Random) -> None:
         settlements: dict[jangada.Settlement, Job] = {}
+        long_jobs: dict[jangada.Job[bytes, bytes], float] = {}  # and when each is done
         with jangada.Worker(self.client, QUEUE, JOBS, max_in_flight=IN_FLIGHT) as worker:
-            while time.monotonic() < until or settlements:
-                if time.monotonic() >= until:
+            while (polls := time.monotonic() < until or bool(long_jobs)) or settlements:
+                if not polls:
                     time.sleep(steering.PAUSE_SECONDS)
                 elif job := worker.poll(0.5):
-                    verdict = self.decide((job.partition, job.offset), dict(job.headers), chance)
-                    if verdict == AcknowledgeType.ACCEPT:
-                        settlements[job.ack()] = (job.partition, job.offset)
+                    place, number = (job.partition, job.offset), int(job.value or 0)
+                    verdict = self.decide(place, number, dict(job.headers), chance)
+                    if verdict != AcknowledgeType.ACCEPT:
+                        self.fail(job, verdict)
+                    elif number % LONG_EVERY == 0 and len(long_jobs) < MOST_LONG_JOBS and time.monotonic() < until:
+                        long_jobs[job] = time.monotonic() + LONG_SECONDS
                     else:
-                        (job.retry if verdict == AcknowledgeType.RELEASE else job.reject)()
+                        settlements[job.ack()] = place
+                for done in [one for one, end in long_jobs.items() if end < time.monotonic()]:
+                    del long_jobs[done]
+                    settlements[done.ack()] = (done.partition, done.offset)
                 for settlement in [one for one in settlements if one.done()]:
                     self.on_settled(settlement, settlements.pop(settlement))
+
+    def fail(self, job: jangada.Job[bytes, bytes], verdict: AcknowledgeType) -> None:
+        if verdict == AcknowledgeType.REJECT:
+            job.reject("by chance")
+            return
+        # A suspect's last delivery waits for a worker without other jobs.
+        if job.delivery_count + 1 < DELIVERY_LIMIT:
+            self.run.record("ready", job.partition, job.offset, second() + 1)
+        job.retry(reason="by chance")
+
+    def keep_controlling(self) -> None:
+        noted = {}
+        for job in jangada.Worker(self.client, CONTROL_QUEUE, JOBS, max_in_flight=10 * IN_FLIGHT):
+            if noted.get(job.partition) != (now := second()):
+                noted[job.partition] = now
+                self.run.record("served", job.partition, 0, now)
+            job.ack()
 
     def on_settled(self, settlement: jangada.Settlement, job: Job) -> None:
         try:
@@ -96,7 +137,7 @@ class Workload:
                 accepting = []
                 for message in worker.poll(0.5):
                     job = (message.partition(), message.offset())
-                    verdict = self.decide(job, dict(message.headers() or ()), chance)
+                    verdict = self.decide(job, int(message.value() or 0), dict(message.headers() or ()), chance)
                     worker.acknowledge(message, verdict)
                     accepting += [job] if verdict == AcknowledgeType.ACCEPT else []
                 answered = {place.partition for place, error in worker.commit_sync().items() if error is None}
@@ -135,8 +176,11 @@ def main() -> None:
     sender = run.start("producer", functools.partial(workload.keep_sending, random.Random(seeds.random())))
     for index, is_stock in enumerate((False, False, True)):
         run.start(f"worker-{index}", functools.partial(workload.keep_working, is_stock, random.Random(seeds.random())))
+    run.start("control", workload.keep_controlling)
+    remaker = run.start("remaker", remade_queue.Remaker(run).keep_remaking)
     run.await_finish()
     sender.join()
+    run.await_true("the jobs of the topic that was created again", lambda: not remaker.is_alive())
     run.await_true("the queue to finish every job", workload.is_finished)
     workload.read_everything()
     run.exit(0)

@@ -73,6 +73,8 @@ std::string QueueCommands() {
     settle.changes.push_back({static_cast<queues::Change::Kind>(i), {10 * i, 10 * i + 8}, {2, 5}});
   }
   settle.dead_letter_batch = {{GroupId(3), 4, 5, 6, true, {30, 31}}};
+  settle.changes.push_back({queues::Change::Kind::kExplain, {24, 26}, {}, "a reason"});
+  settle.locks.push_back({{40, 44}, "worker", 1, 1'000});
   return Joined({queues::OpenQueue{1, "jobs", 0}, queues::OpenQueue{2, "other", 5}, settle,
                  server::TrimCommand{22}, queues::CloseQueue{2}});
 }
@@ -109,7 +111,7 @@ std::vector<std::string> Seeds() {
   using Command = bucket::BucketCommand;
   const std::string commands = QueueCommands() + BucketCommands();
   const PartitionState state = AfterCommands(Input(commands));
-  CHECK(state.queues().dead_runs() > 0 && state.chunks().rewrite().has_value());
+  CHECK(!state.queues().all().at(1).dead.empty() && state.chunks().rewrite().has_value());
   const std::string chunks = state.chunks().Encode();
   const std::string queues = state.queues().Encode();
   return {

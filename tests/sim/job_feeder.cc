@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/broker/queue_broker.h"
+#include "storage/record_batch/records.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/durations.h"
 
@@ -142,7 +143,12 @@ void JobFeeder::Feed() {
       [request](Broker& broker, Callback<Result<server::ProduceResult>> reply) {
         broker.Produce(request, std::move(reply));
       },
-      [this, partition, is_eager](const Result<server::ProduceResult>& written) {
+      [this, request, partition, is_eager](const Result<server::ProduceResult>& written) {
+        if (written.ok()) {
+          watch_.OnWritten(
+              request.where,
+              storage::DecodeRecords(request.batch.view(), written->base_offset).value());
+        }
         if (written.ok()) ends_[partition] = written->base_offset + 1;
         if (written.ok() && is_eager) context_.reached.Count(Rare::kQueuePartitionAdded);
         After(is_eager ? kMs : 2 * plan_.think_us, [this] { Feed(); });

@@ -14,6 +14,8 @@ using server::QueueBroker;
 using server::QueueWorkerRef;
 
 constexpr int64_t kJobWatchUs = 300 * kMs;
+constexpr int64_t kLongJobUs = 8 * kSecond;
+constexpr int64_t kRenewEveryUs = kSimLockMs * kMs / 3;
 
 }  // namespace
 
@@ -35,6 +37,10 @@ void JobWorker::Ask(const server::TopicPartition& where, AtLeader<T> ask, Done<T
     if (topic != nullptr && where.partition < std::ssize(topic->partitions)) {
       const GroupId group = topic->partitions[static_cast<size_t>(where.partition)].group;
       if (server::Replica* replica = node.FindReplica(group)) arrival.term = replica->status().term;
+      if (const server::Partition* partition = node.FindPartition(group)) {
+        arrival.is_at_leader = cluster_.LeaderOf(group) == node.id();
+        arrival.log_start_offset = partition->core().state().log_start_offset();
+      }
     }
     ask(node.broker().queues(), arrival, std::move(reply));
   };
@@ -54,7 +60,7 @@ void JobWorker::Think() {
     const auto topic = cluster_.Metadata()->FindTopic(plan_.jobs().name);
     if (topic == nullptr) return Think();
     const auto partition = static_cast<int32_t>(random_.Below(topic->partitions.size()));
-    Acquire({kSimQueue, member_, {topic->name, partition}});
+    Acquire({kSimQueue, member_, {topic->name, partition}, stream_});
   });
 }
 
@@ -76,13 +82,7 @@ void JobWorker::Acquire(const QueueWorkerRef& worker) {
       [this, worker](const Result<Acquired>& acquired) {
         if (!acquired.ok()) return context_.world.After(50 * kMs, [this] { Think(); });
         if (acquired->ranges.empty()) return Watch(worker);
-        for (const server::AcquiredRange& range : acquired->ranges) {
-          for (int64_t first = range.offsets.first; first < range.offsets.end;) {
-            const auto left = static_cast<uint64_t>(range.offsets.end - first);
-            const int64_t end = first + static_cast<int64_t>(random_.Between(1, left));
-            Work(worker, {std::exchange(first, end), end});
-          }
-        }
+        for (const server::AcquiredRange& range : acquired->ranges) Begin(worker, range);
         Think();
       });
 }
@@ -98,29 +98,62 @@ void JobWorker::Watch(const QueueWorkerRef& worker) {
       });
 }
 
-void JobWorker::Work(const QueueWorkerRef& worker, server::OffsetRange offsets) {
-  if (is_calm_) return Settle(worker, offsets);
+void JobWorker::Begin(const QueueWorkerRef& worker, const server::AcquiredRange& range) {
+  for (int64_t first = range.offsets.first; first < range.offsets.end;) {
+    const QueueWatch::Kind kind = watch_.KindOf(worker.where.partition, first);
+    const auto left = static_cast<uint64_t>(range.offsets.end - first);
+    const int64_t limit = first + static_cast<int64_t>(random_.Between(1, left));
+    int64_t end = first + 1;
+    while (end < limit && watch_.KindOf(worker.where.partition, end) == kind) ++end;
+    Work({worker,
+          {{std::exchange(first, end), end}, range.delivery_count},
+          kind,
+          context_.world.now_us()});
+  }
+}
+
+void JobWorker::Work(const Task& task) {
+  if (is_calm_) return Settle(task);
+  if (task.kind == QueueWatch::Kind::kLong) {
+    return context_.world.After(kRenewEveryUs, [this, task] { Settle(task); });
+  }
   if (random_.Chance(1, 16)) return;
   auto work_us = static_cast<int64_t>(random_.Below(20 * kMs));
   if (random_.Chance(1, 6)) work_us += kSimLockMs * kMs - 15 * kMs;
-  context_.world.After(work_us, [this, worker, offsets] { Settle(worker, offsets); });
+  context_.world.After(work_us, [this, task] { Settle(task); });
 }
 
-void JobWorker::Settle(const QueueWorkerRef& worker, server::OffsetRange offsets) {
-  using Answer = server::Acknowledged;
-  server::Acknowledgement one{offsets, AcknowledgeType::kAccept};
-  if (!is_calm_ && random_.Chance(1, 2)) {
+server::Acknowledgement JobWorker::Decide(const Task& task) {
+  server::Acknowledgement one{task.range.offsets, AcknowledgeType::kAccept};
+  if (stream_ != 0) one.delivery_count = task.range.delivery_count;
+  if (task.kind == QueueWatch::Kind::kAlwaysFails) {
+    one.type = AcknowledgeType::kRelease;
+    one.reason = "it always fails";
+  } else if (is_calm_) {
+    return one;
+  } else if (task.kind == QueueWatch::Kind::kLong) {
+    if (context_.world.now_us() - task.began_us < kLongJobUs) one.type = AcknowledgeType::kRenew;
+  } else if (random_.Chance(1, 2)) {
     one.type = OneOf<AcknowledgeType>(
         {AcknowledgeType::kRelease, AcknowledgeType::kRelease, AcknowledgeType::kReject,
          AcknowledgeType::kRenew, AcknowledgeType::kReturn},
         random_);
+    const bool may_delay =
+        one.type == AcknowledgeType::kRelease || one.type == AcknowledgeType::kReturn;
+    if (may_delay && random_.Chance(1, 2)) one.delay_ms = random_.Below(6'000);
   }
-  if (one.type == AcknowledgeType::kRelease && random_.Chance(1, 2))
-    one.delay_ms = random_.Below(6'000);
-  const server::AcknowledgeRecords request{worker, {one}, !is_calm_ && random_.Chance(1, 30)};
+  return one;
+}
+
+void JobWorker::Settle(const Task& task) {
+  using Answer = server::Acknowledged;
+  const server::Acknowledgement one = Decide(task);
+  const bool leaves = !is_calm_ && task.kind == QueueWatch::Kind::kOrdinary &&
+                      random_.Chance(1, stream_ == 0 ? 30 : 300);
+  const server::AcknowledgeRecords request{task.worker, {one}, leaves};
   watch_.OnAcknowledging(request);
   Ask<Answer>(
-      worker.where,
+      task.worker.where,
       [this, request](QueueBroker& queues, auto arrival, Callback<Result<Answer>> reply) {
         queues.Acknowledge(request, [this, request, arrival,
                                      reply = std::move(reply)](Result<Answer> answer) mutable {
@@ -128,10 +161,11 @@ void JobWorker::Settle(const QueueWorkerRef& worker, server::OffsetRange offsets
           reply(std::move(answer));
         });
       },
-      [this, worker, one](const Result<Answer>& answer) {
-        const bool goes_on =
-            answer.ok() ? one.type == AcknowledgeType::kRenew : random_.Chance(1, 2);
-        if (goes_on || random_.Chance(1, 20)) Work(worker, one.offsets);
+      [this, task, renews = one.type == AcknowledgeType::kRenew](const Result<Answer>& answer) {
+        const bool is_long = task.kind == QueueWatch::Kind::kLong;
+        if (is_long && answer.ok() && !answer->not_held.empty()) return;
+        const bool goes_on = answer.ok() ? renews : (is_long && renews) || random_.Chance(1, 2);
+        if (goes_on || random_.Chance(1, 20)) Work(task);
       });
 }
 

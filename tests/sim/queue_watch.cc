@@ -15,6 +15,14 @@ int64_t NumberInHeader(const storage::Record& record, std::string_view name) {
   return header == record.headers.end() ? 0 : std::stoll(header->value.value_or(""));
 }
 
+QueueWatch::Kind KindOfJob(const storage::Record& job) {
+  constexpr int64_t kFailingEvery = 23;
+  constexpr int64_t kLongEvery = 101;
+  const int64_t value = std::stoll(job.value.value_or(""));
+  if (value % kLongEvery == 0) return QueueWatch::Kind::kLong;
+  return value % kFailingEvery == 0 ? QueueWatch::Kind::kAlwaysFails : QueueWatch::Kind::kOrdinary;
+}
+
 bool Contains(server::OffsetRange range, int64_t offset) {
   return range.first <= offset && offset < range.end;
 }
@@ -39,8 +47,20 @@ void QueueWatch::Fail(const char* rule, const server::TopicPartition& where, int
                                 std::to_string(where.partition) + " " + what);
 }
 
+void QueueWatch::OnWritten(const server::TopicPartition& where,
+                           const std::vector<storage::Record>& jobs) {
+  for (const storage::Record& job : jobs) {
+    const int64_t due_ms = NumberInHeader(job, server::kDeliverAtHeader);
+    progress_.OnWritten(where.partition, job.offset, due_ms > 0 ? due_ms + slack_ms_ : 0);
+  }
+}
+
 void QueueWatch::OnAcquired(const server::TopicPartition& where, Arrival arrival,
                             const server::AcquiredRecords& acquired) {
+  const bool is_open = acquired.lock_ms > 0;
+  if (acquired.ranges.empty() && !acquired.has_more && is_open && arrival.is_at_leader) {
+    progress_.OnEmptyAnswer(where.partition, arrival.log_start_offset);
+  }
   std::map<int64_t, storage::Record> records;
   for (const server::FetchedBatch& batch : acquired.batches) {
     auto decoded = storage::DecodeRecords(batch.bytes.view(), batch.base_offset).value();
@@ -60,7 +80,9 @@ void QueueWatch::OnAcquired(const server::TopicPartition& where, Arrival arrival
 
 void QueueWatch::OnDelivery(const server::TopicPartition& where, Arrival arrival,
                             const storage::Record& record) {
-  const Job& job = jobs_[where.partition][record.offset];
+  Job& job = jobs_[where.partition][record.offset];
+  job.kind = KindOfJob(record);
+  progress_.OnDelivered(where.partition, record.offset);
   if (Follows(arrival, job.accepted)) {
     Fail("accepted-job-returns", where, record.offset,
          "is delivered in term " + std::to_string(arrival.term) +
@@ -77,6 +99,8 @@ void QueueWatch::OnDelivery(const server::TopicPartition& where, Arrival arrival
 
 void QueueWatch::OnAcknowledging(const server::AcknowledgeRecords& request) {
   for (const server::Acknowledgement& one : request.acknowledgements) {
+    if (one.type == server::AcknowledgeType::kRenew)
+      progress_.OnRenewing(request.worker.where.partition, one.offsets);
     if (one.type != server::AcknowledgeType::kAccept) continue;
     for (int64_t offset = one.offsets.first; offset < one.offsets.end; ++offset) {
       jobs_[request.worker.where.partition][offset].may_be_accepted = true;
@@ -93,6 +117,7 @@ void QueueWatch::OnAcknowledged(const server::AcknowledgeRecords& request, Arriv
       const auto has_it = [offset](server::OffsetRange range) { return Contains(range, offset); };
       if (std::ranges::any_of(answer.not_held, has_it)) continue;
       Job& job = jobs_[request.worker.where.partition][offset];
+      NoteProgress(request.worker.where.partition, offset, one, arrival);
       if (one.delay_ms && redrives_ == 0) {
         job.released = answered;
         job.retry_ms = NodeClock::kEpochMs + arrival.at_us / 1000 + one.delay_ms.value_or(0);
@@ -103,6 +128,22 @@ void QueueWatch::OnAcknowledged(const server::AcknowledgeRecords& request, Arriv
       ++acceptances_;
     }
   }
+}
+
+/// Only a settlement that names its delivery shows whether that was the last one.
+void QueueWatch::NoteProgress(int32_t partition, int64_t offset,
+                              const server::Acknowledgement& settled, Arrival arrival) {
+  using Type = server::AcknowledgeType;
+  if (settled.type == Type::kRenew) return progress_.OnRenewing(partition, {offset, offset + 1});
+  progress_.OnSettled(partition, offset, arrival.at_us);
+  const QueuePlan& plan = context_.swarm.queues;
+  if (settled.type != Type::kRelease || settled.delivery_count == 0 ||
+      settled.delivery_count >= plan.delivery_limit)
+    return;
+  const int64_t delay_ms =
+      settled.delay_ms.value_or(plan.backoff_ms << (settled.delivery_count - 1));
+  progress_.OnReleased(partition, offset, arrival.at_us,
+                       delay_ms > 0 ? context_.NowMs() + delay_ms + slack_ms_ : 0);
 }
 
 void QueueWatch::OnRedriving() {

@@ -11,6 +11,7 @@
 
 #include "server/partition/queues/requests.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/queue_progress.h"
 
 namespace jangada::sim {
 
@@ -23,10 +24,18 @@ class QueueWatch {
   struct Arrival {
     int64_t at_us = 0;
     uint64_t term = 0;
+    bool is_at_leader = false;  // the one with the highest term
+    int64_t log_start_offset = 0;
   };
+  /// What workers make of a job, by its value.
+  enum class Kind : uint8_t { kOrdinary, kAlwaysFails, kLong };
 
   explicit QueueWatch(ClientContext& context);
 
+  void Calm() { progress_.Calm(); }
+  void OnWritten(const server::TopicPartition& where, const std::vector<storage::Record>& jobs);
+  /// REQUIRES: the job was delivered.
+  Kind KindOf(int32_t partition, int64_t offset) { return jobs_[partition][offset].kind; }
   void OnAcquired(const server::TopicPartition& where, Arrival arrival,
                   const server::AcquiredRecords& acquired);
   void OnAcknowledging(const server::AcknowledgeRecords& request);
@@ -44,6 +53,7 @@ class QueueWatch {
 
  private:
   struct Job {
+    Kind kind = Kind::kOrdinary;
     bool may_be_accepted = false;
     std::optional<Arrival> accepted = {};  // when that was answered
     std::optional<Arrival> released = {};  // the same of its last release with a delay
@@ -54,10 +64,13 @@ class QueueWatch {
 
   void OnDelivery(const server::TopicPartition& where, Arrival arrival,
                   const storage::Record& record);
+  void NoteProgress(int32_t partition, int64_t offset, const server::Acknowledgement& settled,
+                    Arrival arrival);
   void Fail(const char* rule, const server::TopicPartition& where, int64_t offset,
             const std::string& what);
 
   ClientContext& context_;
+  QueueProgress progress_{context_};
   int64_t slack_ms_ = 0;  // by which a job may be early
   std::map<int32_t, std::map<int64_t, Job>> jobs_;
   uint64_t acceptances_ = 0;

@@ -22,11 +22,13 @@ QueueWorkload::QueueWorkload(ClientContext& context, Cluster& cluster)
       random_(context.world.Stream(0x6a6f6273)),
       routes_(context, Random(random_.Next())),
       watch_(context),
-      feeder_(context, cluster, watch_, Random(random_.Next())) {}
+      feeder_(context, cluster, watch_, Random(random_.Next())),
+      remade_(context, cluster, Random(random_.Next())) {}
 
 void QueueWorkload::Start() {
   if (!plan_.IsOn()) return;
   feeder_.Start();
+  if (plan_.remakes) remade_.Start();
   for (int i = 0; i < plan_.workers; ++i) {
     workers_.push_back(
         std::make_unique<JobWorker>(context_, cluster_, watch_, Random(random_.Next())));
@@ -36,8 +38,15 @@ void QueueWorkload::Start() {
 
 void QueueWorkload::Settle() {
   accepted_when_settled_ = watch_.acceptances();
+  watch_.Calm();
   feeder_.Calm();
+  remade_.Calm();
   for (const auto& worker : workers_) worker->Calm();
+}
+
+void QueueWorkload::Finish() {
+  feeder_.Finish();
+  remade_.Finish();
 }
 
 void QueueWorkload::BeginEnd() {
@@ -100,7 +109,7 @@ void QueueWorkload::AwaitRest() {
           return context_.world.After(kQueueLookAgainUs, [this] { AwaitRest(); });
         }
         why_not_ended_ = "the dead letters cannot be read";
-        Read({plan_.letters().name, 0}, -1, &letters_, [this] { Judge(); });
+        Read({plan_.letters().name, 0}, -1, &letters_, [this] { AwaitRemadeJobs(); });
       });
 }
 
@@ -127,6 +136,16 @@ std::string QueueWorkload::WhyNotAtRest(const std::vector<server::QueueBacklog>&
     return why + "; " + backlog.stall_detail;
   }
   return "";
+}
+
+void QueueWorkload::AwaitRemadeJobs() {
+  if (cluster_.Metadata()->FindTopic(remade_.where().topic) == nullptr) return Judge();
+  why_not_ended_ = "a job of the topic that was created again has reached no worker";
+  Read(remade_.where(), -1, &remade_jobs_, [this] {
+    const auto was_delivered = [this](const auto& job) { return remade_.WasDelivered(job); };
+    if (std::ranges::all_of(remade_jobs_, was_delivered)) return Judge();
+    context_.world.After(kQueueLookAgainUs, [this] { AwaitRemadeJobs(); });
+  });
 }
 
 void QueueWorkload::Judge() {

@@ -10,6 +10,7 @@
 
 #include "tests/sim/job_feeder.h"
 #include "tests/sim/job_worker.h"
+#include "tests/sim/remade_jobs.h"
 
 namespace jangada::sim {
 
@@ -23,7 +24,7 @@ class QueueWorkload {
   void Settle();
   /// Whether a job was accepted since then.
   bool IsServed() const { return !plan_.IsOn() || watch_.acceptances() > accepted_when_settled_; }
-  void Finish() { feeder_.Finish(); }
+  void Finish();
   /// Reads the jobs, waits until all that are due are finished, reads the dead letters, and judges.
   void BeginEnd();
   /// Empty: that is done.
@@ -38,6 +39,7 @@ class QueueWorkload {
   void ReadJobs(size_t partition);
   void AwaitRest();
   std::string WhyNotAtRest(const std::vector<server::QueueBacklog>& backlogs) const;
+  void AwaitRemadeJobs();
   void Judge();
 
   ClientContext& context_;
@@ -47,10 +49,12 @@ class QueueWorkload {
   Routes routes_;
   QueueWatch watch_;
   JobFeeder feeder_;
+  RemadeJobs remade_;
   std::vector<std::unique_ptr<JobWorker>> workers_;
   uint64_t accepted_when_settled_ = 0;
   std::vector<Records> jobs_;  // of each partition
   Records letters_;
+  Records remade_jobs_;
   std::string why_not_ended_;
 };
 

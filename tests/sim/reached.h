@@ -120,6 +120,8 @@ enum class Rare : uint8_t {
   kDeadLetter,
   kRedriven,
   kQueuePartitionAdded,
+  kQueueTopicRemade,
+  kFreeWorkerJudged,
   // the bucket
   kChunkAdded,
   kPageWritten,
@@ -270,6 +272,8 @@ inline constexpr std::array<const char*, static_cast<size_t>(Rare::kCount)> kRar
     "dead letters",
     "redrives that reopened jobs",
     "partitions added to a queue's topic",
+    "topics of a queue that were created again",
+    "free workers, judged for ready jobs",
     "chunks that joined an index",
     "pages of an index",
     "first chunks written again",

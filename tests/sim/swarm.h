@@ -167,6 +167,7 @@ struct QueuePlan {
   bool grows = false;
   bool trims = false;
   bool redrives = false;
+  bool remakes = false;  // see RemadeJobs
 
   bool IsOn() const { return !topics.empty(); }
   const TopicPlan& jobs() const { return topics.front(); }

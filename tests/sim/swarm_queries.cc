@@ -89,7 +89,8 @@ std::string Swarm::Describe() const {
     out += "  queue: " + std::to_string(queues.workers) + " workers, " +
            std::to_string(queues.max_locks) + " locks, " + std::to_string(queues.delivery_limit) +
            " deliveries" + (queues.grows ? ", grows" : "") + (queues.trims ? ", trims" : "") +
-           (queues.redrives ? ", redrives" : "") + "\n";
+           (queues.redrives ? ", redrives" : "") + (queues.remakes ? ", remakes a topic" : "") +
+           "\n";
   }
   if (bucket.is_on) out += DescribeBucket(*this);
   return out;

@@ -356,7 +356,8 @@ Command QueueCommands() {
           .examples = {{"All queues", "jangada queue list"}},
           .also = {"queues", "share-groups"},
           .commands = {QueueCreateRow(), QueueAlterRow(), QueueListRow(), QueueDescribeRow(),
-                       QueueWorkRow(), QueueResetRow(), QueueRedriveRow(), QueueDeleteRow()}};
+                       QueueWorkRow(), QueueResetRow(), QueueDeadRow(), QueueRedriveRow(),
+                       QueueDiscardRow(), QueueDeleteRow()}};
 }
 
 }  // namespace jangada::client

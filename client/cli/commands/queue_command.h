@@ -15,7 +15,9 @@ namespace jangada::client {
 
 Command QueueCommands();
 Command QueueResetRow();
+Command QueueDeadRow();
 Command QueueRedriveRow();
+Command QueueDiscardRow();
 
 Option QueueArgument(std::string* queue);
 

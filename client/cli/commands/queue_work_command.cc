@@ -104,13 +104,14 @@ class JobRunner {
       return true;
     }
     const bool is_rejected = *code == EX_DATAERR;
-    is_rejected ? worker_.Reject(job.delivery) : worker_.Retry(job.delivery);
+    const std::string reason =
+        "its command " + (job.was_killed ? "was killed after " + DurationText(options_.max_time.ms)
+                                         : "exited with " + std::to_string(*code));
+    is_rejected ? worker_.Reject(job.delivery, reason)
+                : worker_.Retry(job.delivery, std::nullopt, reason);
     std::cerr << "jangada: warning: offset " + std::to_string(job.delivery.record.offset) + " of " +
                      Shown(job.delivery.where) + (is_rejected ? " is rejected" : " has failed") +
-                     " in delivery " + std::to_string(job.delivery.delivery_count) +
-                     ": its command " +
-                     (job.was_killed ? "was killed after " + DurationText(options_.max_time.ms)
-                                     : "exited with " + std::to_string(*code)) +
+                     " in delivery " + std::to_string(job.delivery.delivery_count) + ": " + reason +
                      "\n";
     // A mistyped command would use up the deliveries of every job.
     if (*code == kShellCannotExecute || *code == kShellCannotFind) {

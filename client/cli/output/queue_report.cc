@@ -198,6 +198,11 @@ std::vector<std::string> QueueWarnings(const v1::DescribeQueueResponse& queue) {
   std::vector<std::string> warnings;
   for (const v1::QueueBacklog& one : queue.partitions()) {
     if (one.hindrance() != v1::QueueBacklog::NONE) warnings.push_back(HindranceSentence(one));
+    if (one.delay_exceeds_retention()) {
+      warnings.push_back(Shown({one.topic(), one.partition()}) +
+                         " has a delayed record that retention is going to remove before it is "
+                         "due; raise retention.ms");
+    }
   }
   if (SumOf(queue.partitions()).lost_total() > 0) warnings.emplace_back(kLostFromQueue);
   return warnings;

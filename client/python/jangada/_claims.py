@@ -1,7 +1,7 @@
 """The records that a queue's worker has got, from their delivery until the answer to their settlement.
 
-A settlement names a record and not one of its deliveries. So a record has one claim at a time, and a delivery that
-overtakes the answer to the last one waits for that answer. No I/O; the receiver's lock guards all of it.
+The node's answers name a place in a topic. So a place has one claim at a time, and a later delivery there waits until
+the earlier one is settled and answered. No I/O; the receiver's lock guards all of it.
 """
 
 import itertools
@@ -18,16 +18,19 @@ Delivery = queue_pb2.ReceiveResponse.Delivery
 Place = tuple[str, int, int]  # topic, partition, offset
 
 SETTLEMENTS_PER_REQUEST = 1000
+REASON_CHARACTERS = 2000  # bounds a request; the node shortens a reason further
 
 
 @dataclass(eq=False, slots=True)
 class Claim:
     place: Place
     delivery: Delivery | None  # None: the program has seen it
+    delivery_id: int = 0
     is_lost: bool = False  # another worker may have the record
     settlement: Settlement | None = None
     outcome: "Wire.Outcome.ValueType" = Wire.RENEW
     delay_ms: int | None = None
+    reason: str = ""
     expires_at: float = 0.0  # then its settlement is not sent again
     is_awaited: bool = False  # the program has settled it, and may want the answer
     is_sent: bool = False  # on the present stream, and not answered
@@ -69,9 +72,11 @@ class Claims:
         if claim.settlement is None and not claim.is_lost:
             self._due[claim] = None
 
-    def settle(self, claim: Claim, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None) -> Settlement:
+    def settle(self, claim: Claim, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None,
+               reason: str = "") -> Settlement:
         """REQUIRES: it is not settled."""
         claim.outcome, claim.delay_ms, claim.settlement = outcome, delay_ms, Settlement()
+        claim.reason = reason[:REASON_CHARACTERS].encode(errors="replace").decode()
         claim.expires_at = time.monotonic() + self._timeout
         self._unseen.pop(claim, None)
         self._due[claim] = None
@@ -92,7 +97,7 @@ class Claims:
             del self._due[claim]
             claim.is_sent = claim.settlement is not None
         return [Wire(topic=one.place[0], partition=one.place[1], offset=one.place[2], outcome=one.outcome,
-                     delay_ms=one.delay_ms) for one in due]
+                     delay_ms=one.delay_ms, delivery_id=one.delivery_id, reason=one.reason) for one in due]
 
     def hear(self, response: queue_pb2.ReceiveResponse) -> None:
         for settled in response.settled:
@@ -105,7 +110,8 @@ class Claims:
             elif claim.is_sent:
                 self._answer(claim, error)
         for delivery in response.deliveries:
-            self._add(Claim((delivery.topic, delivery.partition, delivery.record.offset), delivery))
+            self._add(Claim((delivery.topic, delivery.partition, delivery.record.offset), delivery,
+                            delivery.delivery_id))
         self._log_failures()
 
     def end_stream(self, has_returned_unseen: bool) -> None:
@@ -147,8 +153,10 @@ class Claims:
             self._unseen[new] = None
         elif known.settlement:
             known.successor = new
+        elif known.delivery is None and 0 != known.delivery_id != new.delivery_id != 0:
+            known.is_lost, known.successor = True, new  # a later attempt, or a record of a topic that was created again
         else:  # it was lost, and has come back while the program still works on it
-            known.is_lost = False
+            known.is_lost, known.delivery_id = False, new.delivery_id
             known.delivery = None if known.delivery is None else new.delivery
 
     def _lose(self, claim: Claim, why: str) -> None:

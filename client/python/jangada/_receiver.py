@@ -94,7 +94,8 @@ class Receiver:
                     return taken
             await waiter.wait(news, deadline.left())
 
-    def settle(self, claim: Claim, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None) -> Settlement:
+    def settle(self, claim: Claim, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None,
+               reason: str = "") -> Settlement:
         self.check_process()
         with self._lock:
             if not claim.is_awaited and (self._is_leaving or self._error):
@@ -104,7 +105,7 @@ class Receiver:
                     "" if claim.is_awaited else ": the loop went on, so it is retried; to settle jobs later, give the "
                                                 "worker a max_in_flight"))
             claim.is_awaited = True
-            settlement = self._claims.settle(claim, outcome, delay_ms)
+            settlement = self._claims.settle(claim, outcome, delay_ms, reason)
         self._wake()
         return settlement
 
@@ -119,7 +120,7 @@ class Receiver:
         with self._lock:
             if claim.settlement:
                 return
-            self._claims.settle(claim, Wire.RETRY)
+            self._claims.settle(claim, Wire.RETRY, reason=why)
         self._wake()
         LOG.warning("queue %s retries %s: %s", self._subscribe.queue, name_of(claim.place), why)
 

@@ -1,4 +1,4 @@
-"""What became of a job's `ack`, `retry` or `reject`."""
+"""What became of a job's `ack`, `retry`, `reject` or `postpone`."""
 
 from collections.abc import Generator
 from typing import Any

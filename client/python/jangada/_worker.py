@@ -20,6 +20,12 @@ MAX_IN_FLIGHT = 10_000
 MAX_DELAY_SECONDS = 365 * 86_400
 
 
+def _delay_ms(delay: float | timedelta) -> int:
+    seconds = delay.total_seconds() if isinstance(delay, timedelta) else delay
+    _check_range("delay", seconds, 0, MAX_DELAY_SECONDS, "seconds")
+    return math.ceil(seconds * 1000)
+
+
 class Job(Generic[Key, Value]):
     """One delivery of a record. Any thread or task may settle it, once; none of its methods waits."""
 
@@ -53,24 +59,27 @@ class Job(Generic[Key, Value]):
         """The record is done, and never comes again."""
         return self._settle(Wire.ACCEPT)
 
-    def retry(self, delay: float | timedelta | None = None) -> Settlement:
-        """The record comes again after `delay` seconds or the queue's back-off, unless this was its last delivery."""
-        if delay is None:
-            return self._settle(Wire.RETRY)
-        seconds = delay.total_seconds() if isinstance(delay, timedelta) else delay
-        _check_range("delay", seconds, 0, MAX_DELAY_SECONDS, "seconds")
-        return self._settle(Wire.RETRY, math.ceil(seconds * 1000))
+    def retry(self, delay: float | timedelta | None = None, reason: object = "") -> Settlement:
+        """The record comes again after `delay` seconds or the queue's back-off. If this was its last delivery, it is
+        dead instead, for this `reason`: a text or an exception."""
+        return self._settle(Wire.RETRY, None if delay is None else _delay_ms(delay), reason)
 
-    def reject(self) -> Settlement:
-        """The record is dead: it comes again only by a redrive."""
-        return self._settle(Wire.REJECT)
+    def reject(self, reason: object = "") -> Settlement:
+        """The record is dead: it comes again only by a redrive. Its dead letter has the `reason`."""
+        return self._settle(Wire.REJECT, reason=reason)
+
+    def postpone(self, delay: float | timedelta) -> Settlement:
+        """The record comes again after `delay` seconds, and this delivery does not count."""
+        return self._settle(Wire.RETURN, _delay_ms(delay))
 
     def renew(self) -> None:
         """The work goes on: the worker's `max_work_time` begins again."""
         self._receiver.renew(self._claim)
 
-    def _settle(self, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None) -> Settlement:
-        settlement = self._receiver.settle(self._claim, outcome, delay_ms)
+    def _settle(self, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None,
+                reason: object = "") -> Settlement:
+        text = repr(reason) if isinstance(reason, BaseException) else str(reason or "")
+        settlement = self._receiver.settle(self._claim, outcome, delay_ms, text)
         self._worker = None
         return settlement
 

@@ -9,6 +9,7 @@
 #include "server/backup/commits/commit_messages.h"
 #include "server/backup/offset_notes.h"
 #include "server/cluster/topic_config.h"
+#include "storage/record_batch/patch.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -294,8 +295,7 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
   if (found == groups_.end()) return;
   Group& group = found->second;
   if (!note.queues().empty() && is_later) group.later_queues = note.queues();
-  std::optional<std::string>& queues = group.position.queues;
-  if (!note.queues().empty() && !is_later && !queues) queues = note.queues();
+  if (!is_later) AddQueues(note, &group.position);
   if (group.is_chosen && note.term() != group.term) return;
   Notes& notes = group.notes[note.term()];
   if (notes.log_start_offset < 0) {
@@ -310,6 +310,22 @@ void PointBuilder::AddNote(const TailDirectory::PartitionNote& note, int64_t dat
       point_.faults.push_back(UndecodableState(point_.query, "an index of chunks"));
   }
   if (note.has_piece()) notes.AddPiece(note.piece(), date_ms);
+}
+
+/// Where the tail with a patch's base is lost, an older state is better than none.
+void PointBuilder::AddQueues(const TailDirectory::PartitionNote& note, Position* position) {
+  if (!position->queues && position->patch.empty()) {
+    position->patch = note.queues_patch();
+    position->patch_term = note.term();
+  }
+  if (note.queues().empty()) return;
+  if (!position->patch.empty() && position->patch_term == note.term()) {
+    const std::string patch = std::exchange(position->patch, {});
+    const Result<std::string> patched = storage::ApplyPatch(note.queues(), patch);
+    position->queues = patched.ok() ? *patched : note.queues();
+  } else if (!position->queues) {
+    position->queues = note.queues();
+  }
 }
 
 void PointBuilder::AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later) {

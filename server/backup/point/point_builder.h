@@ -61,6 +61,9 @@ class PointBuilder {
     uint64_t term = 0;
     int64_t floor_ms = std::numeric_limits<int64_t>::max();
     std::optional<std::string> queues = {};
+    // Their newest patch, until the older note with its base is found.
+    std::string patch = {};
+    uint64_t patch_term = 0;
     bool has_all_offsets = false;
   };
   struct Group {
@@ -92,6 +95,7 @@ class PointBuilder {
   /// Whether the tail's offsets and queues may be from behind positions_ms.
   bool HasLaterPositions(int64_t date_ms, const TailDirectory& directory) const;
   void AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms, bool is_later);
+  static void AddQueues(const TailDirectory::PartitionNote& note, Position* position);
   void AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later);
   void AddCommits(const RestorePoint::Tail& tail, const TailDirectory& directory);
   void AddCommittedOffsets(const TailDirectory::OffsetsNote& note,

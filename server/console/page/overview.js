@@ -1,4 +1,4 @@
-// The first view: what is wrong now, the cluster's rates, its nodes, and the groups that are furthest behind.
+// The first view: what is wrong now, the cluster's rates, its nodes, and the groups and queues furthest behind.
 
 import { chart } from "./chart.js";
 import { badge, h, link, show, titleBar } from "./dom.js";
@@ -6,10 +6,14 @@ import { count, plural, size } from "./format.js";
 import { LAG_COLUMNS } from "./groups.js";
 import { fetchNodes } from "./node_list.js";
 import { NODE_COLUMNS } from "./nodes.js";
+import { QUEUE_COLUMNS, fetchQueues } from "./queues.js";
 import { isLagComplete, status, totalLag, traffic } from "./status.js";
 import { Table } from "./table.js";
 
 const SHOWN_GROUPS = 5;
+const SHOWN_QUEUES = 5;
+const oldestFirst = (a, b) =>
+  b.hindrances.length - a.hindrances.length || b.oldest_age_ms - a.oldest_age_ms || b.dead - a.dead;
 const worstFirst = (a, b) => b.missed_records - a.missed_records || b.lag_ms - a.lag_ms;
 
 /** The sentences are the node's, the same that `jangada status` prints. */
@@ -31,6 +35,8 @@ export function overview() {
     columns: [{ title: "Group", cell: (row) => link("groups", row.group) }, ...LAG_COLUMNS],
     empty: "No group's lag is known.",
   });
+  const queues = new Table({ label: "queues", columns: QUEUE_COLUMNS });
+  const queueSection = h("section", { hidden: true }, h("h2", {}, "Queues furthest behind"), queues.element);
   const bytesPerSecond = (value) => `${size(value)}/s`;
   return {
     content: [
@@ -43,9 +49,13 @@ export function overview() {
         h("section", {}, h("h2", {}, "Nodes"), nodes.element),
         h("section", {}, h("h2", {}, "Groups furthest behind"), groups.element),
       ),
+      queueSection,
     ],
     async refresh() {
       nodes.update(await fetchNodes());
+      const rows = await fetchQueues();
+      queueSection.hidden = rows.length === 0;
+      queues.update(rows.sort(oldestFirst).slice(0, SHOWN_QUEUES));
     },
     onStatusDenied(message) {
       show(causes, h("li", {}, message));

@@ -1,7 +1,8 @@
-// One queue: its backlog by partition, its workers and settings; redriving its dead records; deleting it.
+// One queue: its backlog by partition, its workers and settings; its dead records; deleting it.
 
 import { call } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
+import { DeadRecords } from "./dead_records.js";
 import { badge, button, h, link, muted, route, show, titleBar } from "./dom.js";
 import { input, openDialog, select } from "./form.js";
 import { UNKNOWN, count, duration, plural, sum } from "./format.js";
@@ -39,7 +40,7 @@ function reportOf(outcomes) {
   const failed = outcomes.filter((row) => row.error);
   const sentences = [
     `Redrove ${plural(redriven, "record")}.`,
-    left > 0 && `The queue has no room for ${count(left)} more; redrive again later.`,
+    left > 0 && `${count(left)} stay dead: ${outcomes.find((row) => row.stop_cause)?.stop_cause ?? "redrive again"}.`,
     gone > 0 && `${plural(gone, "dead record")} can no longer be redriven: offset ${goneOffsets(outcomes)}.`,
     failed.length > 0 && `${plural(failed.length, "partition")} failed: ${failed[0].error.message}`,
   ].filter(Boolean);
@@ -107,6 +108,7 @@ export function queueView(name) {
   const settings = new Table({ label: "settings", columns: SETTING_COLUMNS });
   const history = { waiting: new Series(), oldest_age_ms: new Series(), dead: new Series() };
   const accepted = new Rate();
+  const dead = new DeadRecords(name);
   return {
     content: [
       titleBar(
@@ -118,6 +120,7 @@ export function queueView(name) {
       charts,
       h("h2", {}, "Partitions"),
       partitions.element,
+      dead.element,
       h("h2", {}, "Workers"),
       workers.element,
       h("h2", {}, "Settings"),
@@ -143,6 +146,7 @@ export function queueView(name) {
       ]);
       workers.update(queue.workers);
       settings.update(queue.settings.sort((a, b) => a.is_default - b.is_default));
+      await dead.update(queue.partitions);
     },
   };
 }

@@ -19,6 +19,7 @@ export function totalOf(backlogs, silent = 0) {
     lost: total("lost_total"),
     oldest_age_ms: backlogs.reduce((oldest, row) => Math.max(oldest, row.oldest_age_ms), 0),
     hindrances: [...new Set(backlogs.map((row) => row.hindrance))].filter((one) => one !== "NONE"),
+    delay_exceeds_retention: backlogs.some((row) => row.delay_exceeds_retention),
     silent,
   };
 }
@@ -42,11 +43,12 @@ export const BACKLOG_COLUMNS = [
 ];
 
 /** Badges for what is wrong with a row of totalOf(). */
-export const troublesOf = ({ hindrances, silent, lost }) =>
+export const troublesOf = ({ hindrances, silent, lost, delay_exceeds_retention: expires }) =>
   [
     ...hindrances.map((one) => badge("critical", HINDRANCES[one] ?? "stuck")),
     silent > 0 && badge("warning", `${plural(silent, "partition")} without an answer`),
     lost > 0 && badge("warning", `${count(lost)} deleted unfinished`),
+    expires && badge("warning", "a delay exceeds retention"),
   ]
     .filter(Boolean)
     .map((one) => [one, " "]);
@@ -57,23 +59,30 @@ export function queueState(total, workers) {
   return troubles.length > 0 ? troubles : badge("good", total.waiting + total.in_flight > 0 ? "working" : "idle");
 }
 
+export const QUEUE_COLUMNS = [
+  { title: "Queue", cell: (row) => link("queues", row.queue), sort: (row) => row.queue },
+  { title: "State", wide: true, cell: (row) => queueState(row, row.workers) },
+  { title: "Workers", number: true, cell: (row) => count(row.workers), sort: (row) => row.workers },
+  ...BACKLOG_COLUMNS,
+];
+
+/** Rows for QUEUE_COLUMNS. */
+export async function fetchQueues() {
+  const { queues } = await call("Queue/ListQueues");
+  return queues.map((row) => ({ ...row, ...totalOf(row.topics, row.silent_partitions) }));
+}
+
 export function queuesView() {
   const table = new Table({
     label: "queues",
-    columns: [
-      { title: "Queue", cell: (row) => link("queues", row.queue), sort: (row) => row.queue },
-      { title: "State", wide: true, cell: (row) => queueState(row, row.workers) },
-      { title: "Workers", number: true, cell: (row) => count(row.workers), sort: (row) => row.workers },
-      ...BACKLOG_COLUMNS,
-    ],
+    columns: QUEUE_COLUMNS,
     empty: "There are no queues yet. A queue appears when its first worker subscribes.",
     filterBy: (row) => row.queue,
   });
   return {
     content: [titleBar("Queues", "Kafka calls them share groups"), table.element],
     async refresh() {
-      const { queues } = await call("Queue/ListQueues");
-      table.update(queues.map((row) => ({ ...row, ...totalOf(row.topics, row.silent_partitions) })));
+      table.update(await fetchQueues());
     },
   };
 }

@@ -19,7 +19,7 @@ const partsOf = (record) => [record.key, record.value, ...record.headers.map((he
 const bytesOf = (record) => sum(partsOf(record), (base64) => (base64.length * 3) / 4);
 
 /** A response with a record that has only its offset and `excess`, if the error is that it is too large. */
-function placeholderFor(error) {
+export function placeholderFor(error) {
   const [, offset, excess] = /The record at offset (\d+) has (\d+ (?:bytes|headers))/.exec(error.message) ?? [];
   if (!excess) throw error;
   return { records: [{ offset, excess, headers: [] }], next_offset: Number(offset) + 1 };

@@ -117,6 +117,9 @@ const RpcRule kRules[] = {
       {"group", "queue"}},
   {"Queue/RedriveQueue", kChange, {Group(kRead, "queue"), Topic(kRead, "places.topic")}, {},
       {"group", "queue"}},
+  {"Queue/ListDeadRecords", kOffered, {Group(kRead, "queue"), Topic(kRead, "topic")}},
+  {"Queue/ResolveDeadRecords", kChange, {Group(kRead, "queue"), Topic(kRead, "places.topic")}, {},
+      {"group", "queue"}},
   {"Queue/DeleteQueue", kChange, {Group(kDelete, "queue")}, {}, {"group", "queue"}},
 
   {"Transactions/Init", kNotOffered, {Id(kWrite)}},

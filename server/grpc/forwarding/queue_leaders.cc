@@ -20,6 +20,7 @@ Request RequestAt(const QueueWorkerRef& worker) {
   request.set_worker_id(worker.member);
   request.set_topic(worker.where.topic);
   request.set_partition(worker.where.partition);
+  request.set_stream_id(worker.stream);
   return request;
 }
 
@@ -110,6 +111,9 @@ void QueueLeaders::Acknowledge(AcknowledgeRecords request, Callback<Result<Ackno
     range->set_end(one.offsets.end);
     range->set_outcome(static_cast<v1::Settlement::Outcome>(one.type));
     if (one.delay_ms) range->set_delay_ms(*one.delay_ms);
+    range->set_delivery_count(one.delivery_count);
+    range->set_reason(one.reason);
+    range->set_is_by_node(one.is_by_node);
   }
   Forward<QueueAsync, v1::AcknowledgeRequest, v1::AcknowledgeResponse>(
       leader, leader->queues.async(), &QueueAsync::Acknowledge, std::move(forwarded),

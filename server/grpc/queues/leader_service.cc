@@ -20,8 +20,10 @@ Result<QueueWorkerRef> WorkerOf(const Request& request) {
   if (request.worker_id().empty() || request.worker_id().size() > kMaxQueueMemberBytes) {
     return Invalid("worker_id must have 1 to 256 bytes.");
   }
-  return QueueWorkerRef{
-      request.queue(), request.worker_id(), {request.topic(), request.partition()}};
+  return QueueWorkerRef{request.queue(),
+                        request.worker_id(),
+                        {request.topic(), request.partition()},
+                        request.stream_id()};
 }
 
 /// The partition removes a cancelled wait only later, but the call must end at once.
@@ -109,7 +111,10 @@ void ServeAcknowledge(UnaryCall* call, const v1::AcknowledgeRequest* request,
     settled.acknowledgements.push_back(
         {{range.first(), range.end()},
          AcknowledgeTypeOf(range.outcome()),
-         range.has_delay_ms() ? std::optional(range.delay_ms()) : std::nullopt});
+         range.has_delay_ms() ? std::optional(range.delay_ms()) : std::nullopt,
+         range.delivery_count(),
+         range.reason(),
+         range.is_by_node()});
   }
   call->broker().queues().Acknowledge(std::move(settled), [call, response, where = worker->where](
                                                               const Result<Acknowledged>& answer) {

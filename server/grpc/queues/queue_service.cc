@@ -6,10 +6,12 @@
 
 #include "base/invalid.h"
 #include "server/broker/queue_messages.h"
+#include "server/broker/requester.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/queue_leaders.h"
 #include "server/grpc/queues/leader_service.h"
 #include "server/grpc/queues/queue_stream.h"
+#include "server/security/security.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -63,9 +65,12 @@ void ServeCreateQueue(UnaryCall* call, const v1::CreateQueueRequest* request,
 
 void ServeAlterQueue(UnaryCall* call, const v1::AlterQueueRequest* request,
                      v1::AlterQueueResponse*) {
+  const security::Security* security = call->shared().options.security;
   QueueChange change{.kind = QueueChange::Kind::kConfigure,
                      .name = request->queue(),
-                     .owner = call->scope().owner};
+                     .owner = call->scope().owner,
+                     .requester = RequesterOf(call->admission().caller(),
+                                              security != nullptr && security->enforces_acls())};
   if (request->set().contains(kDeadLetterTopicKey)) {
     return call->Fail(Invalid("Name the topic for dead letters in dead_letter_topic."));
   }
@@ -222,6 +227,52 @@ void ServeRedriveQueue(UnaryCall* call, const v1::RedriveQueueRequest* request,
                response->mutable_partitions());
 }
 
+void ServeResolveDeadRecords(UnaryCall* call, const v1::ResolveDeadRecordsRequest* request,
+                             v1::ResolveDeadRecordsResponse* response) {
+  constexpr int kMostRanges = 1'000;
+  const bool discards = request->action() == v1::ResolveDeadRecordsRequest::DISCARD;
+  if (!discards && request->action() != v1::ResolveDeadRecordsRequest::REDRIVE) {
+    return call->Fail(Invalid("action must be REDRIVE or DISCARD."));
+  }
+  const auto is_wrong = [](const auto& range) {
+    return range.first() < 0 || range.last() < range.first();
+  };
+  if (request->offsets().empty() || request->offsets_size() > kMostRanges ||
+      std::ranges::any_of(request->offsets(), is_wrong)) {
+    return call->Fail(
+        Invalid("offsets must have 1 to 1,000 ranges, each with 0 <= first <= last."));
+  }
+  const QueueOrder order{
+      .kind = discards ? QueueOrder::Kind::kDiscardChosen : QueueOrder::Kind::kRedriveChosen,
+      .queue = request->queue(),
+      .where = {},
+      .chosen = queue_messages::FromProto(request->offsets())};
+  ExecuteOrder(call, request->places(), order, response->mutable_partitions());
+}
+
+void ServeListDeadRecords(UnaryCall* call, const v1::ListDeadRecordsRequest* request,
+                          v1::ListDeadRecordsResponse* response) {
+  const auto answer = [call, response](const QueueOutcomes& outcomes) {
+    if (!call->Passes(outcomes) || !call->Passes(outcomes->front())) return;
+    v1::QueueOutcome listed;
+    queue_messages::ToProto(outcomes->front(), &listed);
+    *response->mutable_records() = std::move(*listed.mutable_dead());
+    response->set_has_more(listed.still_dead() > 0);
+    call->Answer();
+  };
+  WithQueue(call, request->queue(), /*must_exist=*/true,
+            [call, request, answer](const QueuePtr& queue) {
+              v1::QueuePlaces places;
+              places.set_topic(request->topic());
+              places.add_partitions(request->partition());
+              const auto orders =
+                  OrdersFor(places, *queue, *call->broker().metadata(),
+                            {QueueOrder::Kind::kListDead, queue->name, {}, request->from_offset()});
+              if (!call->Passes(orders)) return;
+              call->broker().queues().Order(*orders, call->ContinueWith<QueueOutcomes>(answer));
+            });
+}
+
 }  // namespace
 
 void AddQueueService(Router& router) {
@@ -233,6 +284,8 @@ void AddQueueService(Router& router) {
   router.AddUnary(ServeDescribeQueue);
   router.AddUnary(ServeResetQueue);
   router.AddUnary(ServeRedriveQueue);
+  router.AddUnary(ServeListDeadRecords);
+  router.AddUnary(ServeResolveDeadRecords);
   router.AddUnary(ServeDeleteQueue);
   AddQueueLeaderCalls(router);
 }

@@ -2,13 +2,15 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <random>
-#include <set>
 #include <utility>
 
+#include "base/cut_text.h"
 #include "base/invalid.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/queue_errors.h"
+#include "server/grpc/queues/delivery_id.h"
 #include "server/grpc/queues/outcomes.h"
 
 namespace jangada::server::grpc_api {
@@ -23,9 +25,7 @@ constexpr int64_t kGraceMs = 3'000;
 /// A client that returns overdue records may hang. Other workers have this long to take them.
 constexpr int64_t kPauseAfterOverdueUs = 2'000'000;
 
-RecordId IdOf(const v1::Settlement& one) { return {{one.topic(), one.partition()}, one.offset()}; }
-
-RecordId IdOf(const v1::ReceiveResponse::Delivery& one) {
+RecordId IdOfDelivery(const v1::ReceiveResponse::Delivery& one) {
   return {{one.topic(), one.partition()}, one.record().offset()};
 }
 
@@ -33,7 +33,7 @@ std::vector<RecordId> IdsOf(
     const google::protobuf::RepeatedPtrField<v1::ReceiveResponse::Delivery>& deliveries) {
   std::vector<RecordId> ids;
   ids.reserve(static_cast<size_t>(deliveries.size()));
-  for (const v1::ReceiveResponse::Delivery& one : deliveries) ids.push_back(IdOf(one));
+  for (const v1::ReceiveResponse::Delivery& one : deliveries) ids.push_back(IdOfDelivery(one));
   return ids;
 }
 
@@ -54,29 +54,25 @@ std::vector<v1::Settlement> SettlementsOf(const std::vector<RecordId>& ids,
   return settlements;
 }
 
-Error NotHeld() {
-  return {ErrorCode::kFailedPrecondition,
-          "The worker no longer holds the record, which another may get: its time has run out, or "
-          "its partition has a new leader."};
-}
-
 Error TopicReplaced() {
   return {ErrorCode::kFailedPrecondition,
           "The record's topic was deleted, and another topic has its name now."};
 }
 
-std::string NewWorkerId() {
+Random UnpredictableRandom() {
   std::random_device entropy;
-  Random random(uint64_t{entropy()} << 32 | entropy());
-  return Uuid::Make(random).ToString();
+  return Random(uint64_t{entropy()} << 32 | entropy());
 }
 
 }  // namespace
 
 QueueWorker::QueueWorker(WorkerContext& context)
-    : context_(context), feed_(context, [this](RecordFeed::DeliveryBatch delivery_batch) {
-        OnDeliveries(std::move(delivery_batch));
-      }) {}
+    : context_(context),
+      feed_(context,
+            [this](RecordFeed::DeliveryBatch delivery_batch) {
+              OnDeliveries(std::move(delivery_batch));
+            }),
+      sender_(context, held_, std::bind_front(&QueueWorker::OnAnswer, this)) {}
 
 // ---- the client's requests ----
 
@@ -94,7 +90,7 @@ Status QueueWorker::HandleRequest(const v1::ReceiveRequest& request) {
   for (const v1::Settlement& one : request.settlements()) {
     if (taken.ok()) taken = HandleSettlement(one, to_send);
   }
-  Send(std::move(to_send), Origin::kClient);
+  sender_.Send(std::move(to_send), Origin::kClient);
   return taken;
 }
 
@@ -108,7 +104,10 @@ Status QueueWorker::Subscribe(const v1::ReceiveRequest::Subscribe& subscribe) {
     return Invalid("max_work_ms must be from 0 to a day.");
   }
   context_.queue = subscribe.queue();
-  context_.worker_id = subscribe.worker_id().empty() ? NewWorkerId() : subscribe.worker_id();
+  Random random = UnpredictableRandom();
+  context_.worker_id =
+      subscribe.worker_id().empty() ? Uuid::Make(random).ToString() : subscribe.worker_id();
+  context_.stream_id = static_cast<int64_t>(random.Between(1, uint64_t{1} << 52));
   max_in_flight_ = std::max(subscribe.max_in_flight(), 1);
   max_work_us_ = 1000 * (subscribe.max_work_ms() > 0 ? subscribe.max_work_ms() : kDefaultWorkMs);
   heartbeat_ = {.queue = context_.queue,
@@ -131,26 +130,44 @@ Status QueueWorker::HandleSettlement(const v1::Settlement& settlement, Settlemen
     return Invalid("A settlement must have the topic, partition and offset of its delivery.");
   }
   const RecordId id = IdOf(settlement);
+  const int64_t named = settlement.delivery_id();
   const HeldDeliveries::Lost* lost = held_.FindLost(id);
-  if (settlement.outcome() == v1::Settlement::RENEW) {
-    if (HeldDeliveries::Held* held = held_.Find(id)) {
-      held->since = Now();
-    } else if (held_.size() < kMaxInFlight && lost == nullptr) {
-      held_.Put(id, {.since = Now(), .locked_at = {}});  // of the worker's last stream
+  HeldDeliveries::Held* held = held_.Find(id);
+  const bool renews = settlement.outcome() == v1::Settlement::RENEW;
+  if (held != nullptr && named != 0 && held->delivery_id != 0 && named != held->delivery_id) {
+    // The worker holds a later delivery.
+    if (!renews) ReportFailure(settlement, NotHeld());
+    return {};
+  }
+  if (renews) {
+    if (held != nullptr) held->since = Now();
+    if (held != nullptr || lost != nullptr) return {};
+    // A former stream of the worker has delivered it.
+    if (IsOfReplacedTopic(settlement)) {
+      ReportLost(id, {.is_replaced = true}, TopicReplaced());
+    } else if (held_.size() < kMaxInFlight) {
+      held_.Put(id, {.since = Now(), .locked_at = {}, .delivery_id = named});
     }
     return {};
   }
   const bool is_overdue = lost != nullptr && lost->is_overdue;
-  if (lost != nullptr && lost->is_replaced) {
+  if ((lost != nullptr && lost->is_replaced) || IsOfReplacedTopic(settlement)) {
     ReportFailure(settlement, TopicReplaced());
   } else if (is_overdue && settlement.outcome() != v1::Settlement::RETURN) {
     ReportFailure(settlement, NotHeld());
   } else {
     if (is_overdue) acquire_at_ = AfterNow(kPauseAfterOverdueUs);
-    to_send.push_back(settlement);
+    to_send.emplace_back(settlement)
+        .set_reason(CutText(settlement.reason(), kMaxFailureReasonBytes));
   }
   held_.Erase(id);
   return {};
+}
+
+bool QueueWorker::IsOfReplacedTopic(const v1::Settlement& settlement) const {
+  const auto key = topic_keys_.find(settlement.topic());
+  return settlement.delivery_id() > 0 && key != topic_keys_.end() &&
+         DeliveryId::Of(settlement.delivery_id()).topic_key < key->second;
 }
 
 // ---- the coordinator ----
@@ -217,10 +234,10 @@ void QueueWorker::NoteReplacedTopics() {
 
 void QueueWorker::OnDeliveries(RecordFeed::DeliveryBatch delivery_batch) {
   NoteReplacedTopics();
-  Send(SettlementsOf(delivery_batch.unreadable, v1::Settlement::RETRY), Origin::kNode);
+  sender_.Send(SettlementsOf(delivery_batch.unreadable, v1::Settlement::RETRY), Origin::kNode);
   auto& deliveries = delivery_batch.deliveries;
   if (deliveries.empty()) return;
-  const RecordId first = IdOf(deliveries[0]);
+  const RecordId first = IdOfDelivery(deliveries[0]);
   const bool is_last =
       delivery_batch.is_suspect && deliveries[0].delivery_count() >= Config().delivery_limit;
   const bool is_too_busy = is_last && held_.size() > 0 && !last_delivery_.MayWait(Now());
@@ -229,12 +246,13 @@ void QueueWorker::OnDeliveries(RecordFeed::DeliveryBatch delivery_batch) {
   if (is_leaving_ || is_too_busy || is_outdated) return Return(IdsOf(deliveries));
   int kept = 0;
   for (int i = 0; i < deliveries.size(); ++i) {
-    const RecordId id = IdOf(deliveries[i]);
+    const RecordId id = IdOfDelivery(deliveries[i]);
     if (const auto* lost = held_.FindLost(id); lost != nullptr && lost->is_replaced) {
       ambiguous_.push_back(id);
       continue;
     }
-    held_.Put(id, {Now(), Now()});
+    deliveries[i].set_delivery_id(DeliveryId{key->second, deliveries[i].delivery_count()}.number());
+    held_.Put(id, {Now(), Now(), deliveries[i].delivery_id()});
     deliveries.SwapElements(kept++, i);
   }
   deliveries.DeleteSubrange(kept, deliveries.size() - kept);
@@ -252,7 +270,7 @@ void QueueWorker::Deliver(RecordFeed::DeliveryBatch delivery_batch) {
   context_.outbox_share = context_.shared.consume_bytes.ShareOf(context_.admission.caller().host);
   context_.outbox_share.GrowTo(delivery_batch.bytes);
   for (v1::ReceiveResponse::Delivery& one : delivery_batch.deliveries) {
-    HeldDeliveries::Held* held = held_.Find(IdOf(one));
+    HeldDeliveries::Held* held = held_.Find(IdOfDelivery(one));
     if (held != nullptr) held->since = Now();
     *context_.outbox.add_deliveries() = std::move(one);
   }
@@ -260,63 +278,23 @@ void QueueWorker::Deliver(RecordFeed::DeliveryBatch delivery_batch) {
 
 // ---- settlements ----
 
-void QueueWorker::Send(Settlements settlements, Origin origin) {
-  std::map<TopicPartition, Settlements> by_partition;
-  for (v1::Settlement& one : settlements) by_partition[IdOf(one).where].push_back(std::move(one));
-  for (auto& [where, some] : by_partition) SendToLeader(std::move(some), origin);
-}
-
-void QueueWorker::SendToLeader(Settlements of_partition, Origin origin) {
-  AcknowledgeRecords request{context_.WorkerAt(IdOf(of_partition.front()).where)};
-  std::vector<Acknowledgement>& list = request.acknowledgements;
-  for (const v1::Settlement& one : of_partition) {
-    Acknowledgement next{{one.offset(), one.offset() + 1}, AcknowledgeTypeOf(one.outcome())};
-    if (one.has_delay_ms()) next.delay_ms = one.delay_ms();
-    if (!list.empty() && list.back().offsets.end == one.offset() && list.back().type == next.type &&
-        list.back().delay_ms == next.delay_ms) {
-      ++list.back().offsets.end;
-    } else {
-      list.push_back(next);
-    }
+void QueueWorker::OnAnswer(const v1::Settlement& settlement, Origin origin, TimePoint sent_at,
+                           const Status& outcome) {
+  if (origin == Origin::kClient) {
+    if (!outcome.ok()) return ReportFailure(settlement, outcome.error());
+    *context_.outbox.add_settled()->mutable_settlement() = settlement;
+    return;
   }
-  const bool renews = list.front().type == AcknowledgeType::kRenew && !list.front().delay_ms;
-  (renews ? renewals_ : unanswered_) += of_partition.size();
-  context_.leaders.Acknowledge(std::move(request),
-                               context_.OnStrand<Result<Acknowledged>>(
-                                   [this, sent = std::move(of_partition), origin, renews,
-                                    sent_at = Now()](const Result<Acknowledged>& answer) {
-                                     (renews ? renewals_ : unanswered_) -= sent.size();
-                                     OnAcknowledged(sent, origin, sent_at, answer);
-                                   }));
-}
-
-void QueueWorker::OnAcknowledged(const Settlements& sent, Origin origin, TimePoint sent_at,
-                                 const Result<Acknowledged>& answer) {
-  std::set<int64_t> not_held;
-  for (const OffsetRange& range : answer.ok() ? answer->not_held : std::vector<OffsetRange>()) {
-    for (int64_t offset = range.first; offset < range.end; ++offset) not_held.insert(offset);
+  HeldDeliveries::Held* held = held_.Find(IdOf(settlement));
+  // It may have been settled and delivered again meanwhile.
+  if (settlement.outcome() != v1::Settlement::RENEW || held == nullptr ||
+      held->locked_at > sent_at) {
+    return;
   }
-  const bool has_moved = !answer.ok() && (answer.error().code == ErrorCode::kNotLeader ||
-                                          answer.error().code == ErrorCode::kUnknownTopic);
-  for (const v1::Settlement& one : sent) {
-    const bool is_lost = has_moved || not_held.contains(one.offset());
-    if (origin == Origin::kClient) {
-      if (answer.ok() && !is_lost) {
-        *context_.outbox.add_settled()->mutable_settlement() = one;
-      } else {
-        ReportFailure(one, is_lost ? NotHeld() : answer.error());
-      }
-      continue;
-    }
-    HeldDeliveries::Held* held = held_.Find(IdOf(one));
-    // It may have been settled and delivered again meanwhile.
-    if (one.outcome() != v1::Settlement::RENEW || held == nullptr || held->locked_at > sent_at)
-      continue;
-    if (is_lost) {
-      ReportLost(IdOf(one), {}, NotHeld());
-    } else if (answer.ok()) {
-      held->locked_at = sent_at;
-    }
+  if (outcome.ok()) {
+    held->locked_at = sent_at;
+  } else if (outcome.error().code == ErrorCode::kFailedPrecondition) {
+    ReportLost(IdOf(settlement), {}, NotHeld());
   }
 }
 
@@ -330,11 +308,12 @@ void QueueWorker::ReportLost(const RecordId& id, HeldDeliveries::Lost lost, cons
 void QueueWorker::ReportFailure(const v1::Settlement& settlement, const Error& why) {
   v1::ReceiveResponse::Settled& settled = *context_.outbox.add_settled();
   *settled.mutable_settlement() = settlement;
+  settled.mutable_settlement()->clear_reason();
   *settled.mutable_error() = DetailOf(why, nullptr, context_.shared.broker);
 }
 
 void QueueWorker::Return(const std::vector<RecordId>& ids) {
-  Send(SettlementsOf(ids, v1::Settlement::RETURN), Origin::kNode);
+  sender_.Send(SettlementsOf(ids, v1::Settlement::RETURN), Origin::kNode);
 }
 
 /// A renewal with a delay shortens a lock (DeliveryTable::Acknowledge). A leader of release 2c728e0
@@ -342,7 +321,7 @@ void QueueWorker::Return(const std::vector<RecordId>& ids) {
 void QueueWorker::LetLocksRunOut(const std::vector<RecordId>& ids) {
   Settlements settlements = SettlementsOf(ids, v1::Settlement::RENEW);
   for (v1::Settlement& one : settlements) one.set_delay_ms(kGraceMs);
-  Send(std::move(settlements), Origin::kNode);
+  sender_.Send(std::move(settlements), Origin::kNode);
 }
 
 // ---- time ----
@@ -378,10 +357,10 @@ void QueueWorker::MaintainLocks() {
                 "raise max_work_ms."});
   }
   LetLocksRunOut(overdue);
-  if (!config.allows_renewal || renewals_ > kMaxInFlight) return;
+  if (!config.allows_renewal || sender_.renewals() > kMaxInFlight) return;
   const TimePoint stale = AfterNow(-std::min(lock_us / 3, kLongestRenewalUs));
   const std::vector<RecordId> renewed = held_.OlderThan(&Held::locked_at, stale);
-  Send(SettlementsOf(renewed, v1::Settlement::RENEW), Origin::kNode);
+  sender_.Send(SettlementsOf(renewed, v1::Settlement::RENEW), Origin::kNode);
 }
 
 void QueueWorker::Leave(std::optional<v1::Settlement::Outcome> outcome) {
@@ -399,10 +378,11 @@ void QueueWorker::Leave(std::optional<v1::Settlement::Outcome> outcome) {
   const std::vector<RecordId> rest =
       held_.OlderThan(&HeldDeliveries::Held::since, TimePoint::max());
   *outcome == v1::Settlement::RETURN ? Return(rest) : LetLocksRunOut(rest);
-  ++unanswered_;
+  is_signing_off_ = true;
   context_.shared.broker.queues().Heartbeat(
       {context_.queue, context_.worker_id, QueueHeartbeat::kLeaves},
-      context_.OnStrand<QueueAssignment>([this](const QueueAssignment&) { --unanswered_; }));
+      context_.OnStrand<QueueAssignment>(
+          [this](const QueueAssignment&) { is_signing_off_ = false; }));
 }
 
 }  // namespace jangada::server::grpc_api

@@ -11,6 +11,7 @@
 #include "server/grpc/queues/held_deliveries.h"
 #include "server/grpc/queues/last_delivery.h"
 #include "server/grpc/queues/record_feed.h"
+#include "server/grpc/queues/settlement_sender.h"
 
 namespace jangada::server::grpc_api {
 
@@ -35,12 +36,12 @@ class QueueWorker {
   /// Why the stream must end.
   const Status& failure() const { return failure_; }
   /// Settlements that are not answered yet.
-  size_t unanswered() const { return unanswered_; }
+  size_t unanswered() const { return sender_.others() + (is_signing_off_ ? 1 : 0); }
   bool is_acquiring() const { return feed_.is_acquiring(); }
 
  private:
-  using Settlements = std::vector<v1::Settlement>;
-  enum class Origin : uint8_t { kClient, kNode };
+  using Settlements = SettlementSender::Settlements;
+  using Origin = SettlementSender::Origin;
 
   Status Subscribe(const v1::ReceiveRequest::Subscribe& subscribe);
   QueueConfig Config() const;
@@ -50,10 +51,10 @@ class QueueWorker {
   void OnDeliveries(RecordFeed::DeliveryBatch delivery_batch);
   void Deliver(RecordFeed::DeliveryBatch delivery_batch);
   Status HandleSettlement(const v1::Settlement& settlement, Settlements& to_send);
-  void Send(Settlements settlements, Origin origin);
-  void SendToLeader(Settlements of_partition, Origin origin);
-  void OnAcknowledged(const Settlements& sent, Origin origin, TimePoint sent_at,
-                      const Result<Acknowledged>& answer);
+  /// Whether the settlement names a delivery of a topic whose name another one has now.
+  bool IsOfReplacedTopic(const v1::Settlement& settlement) const;
+  void OnAnswer(const v1::Settlement& settlement, Origin origin, TimePoint sent_at,
+                const Status& outcome);
   void ReportLost(const RecordId& id, HeldDeliveries::Lost lost, const Error& why);
   void ReportFailure(const v1::Settlement& settlement, const Error& why);
   void Return(const std::vector<RecordId>& ids);
@@ -63,6 +64,7 @@ class QueueWorker {
   WorkerContext& context_;
   RecordFeed feed_;
   HeldDeliveries held_;
+  SettlementSender sender_;
   LastDelivery last_delivery_;
   std::map<std::string, GroupId> topic_keys_;  // as last seen
   uint64_t metadata_version_ = 0;              // in which they were seen
@@ -75,8 +77,7 @@ class QueueWorker {
   int64_t max_work_us_ = 0;
   TimePoint subscribed_at_;
   TimePoint heartbeat_at_ = TimePoint::max();
-  size_t unanswered_ = 0;
-  size_t renewals_ = 0;  // that are under way
+  bool is_signing_off_ = false;  // its last heartbeat is under way
   bool has_joined_ = false;
   bool is_leaving_ = false;
   Status failure_;

@@ -28,7 +28,9 @@ struct WorkerContext {
       });
     };
   }
-  QueueWorkerRef WorkerAt(const TopicPartition& where) const { return {queue, worker_id, where}; }
+  QueueWorkerRef WorkerAt(const TopicPartition& where) const {
+    return {queue, worker_id, where, stream_id};
+  }
   /// Tells a topic from an earlier one of its name. nullopt: there is none at present.
   std::optional<GroupId> KeyOfTopic(const std::string& name) const {
     const auto topic = shared.broker.metadata()->FindTopic(name);
@@ -43,6 +45,7 @@ struct WorkerContext {
   const QuotaPacer pacer{shared, admission, scope, quotas::Direction::kFetch};
   std::string queue;
   std::string worker_id;
+  int64_t stream_id = 0;
   /// What is to be sent, and the share of the memory budget that its records take.
   v1::ReceiveResponse outbox;
   AnswerBudget::Share outbox_share;

@@ -50,8 +50,8 @@ void HandleAlterConfigs(Call<AlterConfigsRequest> call) {
       resource.changes[config.name] = config.value;
     }
   }
-  auto changer = std::make_shared<ConfigChanger>(call.broker(), call.request.validate_only,
-                                                 call.connection().owner());
+  auto changer =
+      std::make_shared<ConfigChanger>(call.shared(), call.request.validate_only, call.connection());
   auto shared = std::make_shared<Call<AlterConfigsRequest>>(std::move(call));
   changer->Start(std::move(resources),
                  [shared](const AlterConfigsResponse& response) { shared->Answer(response); });

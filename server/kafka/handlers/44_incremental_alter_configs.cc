@@ -92,8 +92,8 @@ ConfigChanger::Resource Read(const Broker& broker,
 void HandleIncrementalAlterConfigs(Call<IncrementalAlterConfigsRequest> call) {
   std::vector<ConfigChanger::Resource> resources;
   for (const auto& asked : call.request.resources) resources.push_back(Read(call.broker(), asked));
-  auto changer = std::make_shared<ConfigChanger>(call.broker(), call.request.validate_only,
-                                                 call.connection().owner());
+  auto changer =
+      std::make_shared<ConfigChanger>(call.shared(), call.request.validate_only, call.connection());
   auto shared = std::make_shared<Call<IncrementalAlterConfigsRequest>>(std::move(call));
   changer->Start(std::move(resources),
                  [shared](const AlterConfigsResponse& response) { shared->Answer(response); });

@@ -6,7 +6,10 @@
 
 #include "base/latch.h"
 #include "server/broker/queue_broker.h"
+#include "server/broker/requester.h"
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/connection.h"
+#include "server/kafka/handler_context.h"
 #include "server/kafka/handlers/cluster_view.h"
 
 namespace jangada::server::kafka {
@@ -38,11 +41,13 @@ ConfigRefusal CheckBrokerChanges(const Broker& broker, const std::string& name,
   return {};
 }
 
-QueueChange ChangeOfGroup(const std::string& name, ConfigChanges changes, std::string owner = {}) {
+QueueChange ChangeOfGroup(const std::string& name, ConfigChanges changes, std::string owner = {},
+                          Requester requester = {}) {
   return {.kind = QueueChange::Kind::kConfigure,
           .name = name,
           .owner = std::move(owner),
-          .configs = std::move(changes)};
+          .configs = std::move(changes),
+          .requester = std::move(requester)};
 }
 
 ConfigRefusal CheckGroupChanges(const ClusterMetadata& metadata, const std::string& name,
@@ -97,6 +102,14 @@ ConfigRefusal CheckChanges(const Broker& broker, ResourceType type, const std::s
   return {};
 }
 
+ConfigChanger::ConfigChanger(const HandlerContext& shared, bool validate_only,
+                             const Connection& connection)
+    : broker_(shared.broker),
+      validate_only_(validate_only),
+      owner_(connection.owner()),
+      requester_(RequesterOf(*connection.caller(), shared.options.security != nullptr &&
+                                                       shared.options.security->enforces_acls())) {}
+
 void ConfigChanger::Start(std::vector<Resource> resources, Callback<AlterConfigsResponse> done) {
   response_.resources.resize(resources.size());
   auto left =
@@ -131,8 +144,9 @@ void ConfigChanger::Start(std::vector<Resource> resources, Callback<AlterConfigs
       left->Done();
     };
     if (resource.type == ResourceType::kGroup) {
-      broker_.queues().Change(ChangeOfGroup(resource.name, std::move(resource.changes), owner_),
-                              on_altered);
+      broker_.queues().Change(
+          ChangeOfGroup(resource.name, std::move(resource.changes), owner_, requester_),
+          on_altered);
     } else {
       broker_.AlterTopicConfigs(resource.name, std::move(resource.changes), on_altered);
     }

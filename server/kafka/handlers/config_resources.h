@@ -11,10 +11,14 @@
 #include <vector>
 
 #include "server/broker/broker.h"
+#include "server/cluster/queue_set.h"
 #include "server/kafka/protocol/messages/32_describe_configs.h"
 #include "server/kafka/protocol/messages/33_alter_configs.h"
 
 namespace jangada::server::kafka {
+
+class Connection;
+struct HandlerContext;
 
 /// What is changed of one resource; nullopt: back to the default.
 using ConfigChanges = std::map<std::string, std::optional<std::string>>;
@@ -38,8 +42,7 @@ ConfigRefusal CheckMinInSync(int32_t replication_factor, const std::string& valu
 /// Changes resources, all of them side by side, and collects what became of each.
 class ConfigChanger : public std::enable_shared_from_this<ConfigChanger> {
  public:
-  ConfigChanger(Broker& broker, bool validate_only, std::string owner)
-      : broker_(broker), validate_only_(validate_only), owner_(std::move(owner)) {}
+  ConfigChanger(const HandlerContext& shared, bool validate_only, const Connection& connection);
 
   struct Resource {
     ResourceType type = ResourceType::kUnknown;
@@ -53,6 +56,7 @@ class ConfigChanger : public std::enable_shared_from_this<ConfigChanger> {
   Broker& broker_;
   const bool validate_only_;
   const std::string owner_;  // of a queue that gets its first settings
+  const Requester requester_;
   AlterConfigsResponse response_;
 };
 

@@ -7,6 +7,7 @@
 #include "server/bucket/block.h"
 #include "server/bucket/bucket.h"
 #include "server/partition/bucket/tiered_log.h"
+#include "storage/record_batch/patch.h"
 
 namespace jangada::server {
 namespace {
@@ -84,6 +85,27 @@ bool TailSource::IsStale(int64_t noted_ms, int64_t erase_ms) const {
          date_ms_ - noted_ms >= core_.options().bucket->config().chunk_age_ms;
 }
 
+/// Each patch has all changes since the last whole state, so a restore needs only the newest. They
+/// grow, and a whole state follows once they have cost as much together.
+void TailSource::NoteQueues(int64_t erase_ms, TailNote* note) {
+  if (state_.queues().is_unused()) return;
+  const bool is_stale = IsStale(queues_noted_ms_, erase_ms);
+  const uint64_t changes = core_.queue_changes();
+  if (std::exchange(noted_queue_changes_, changes) == changes && !is_stale) return;
+  std::string queues = state_.queues().Encode();
+  if (!is_stale && core_.options().feature_level() >= kQueuePatchFeatureLevel) {
+    Result<std::string> patch = storage::MakePatch(noted_queues_, queues);
+    if (patch.ok() && patch_bytes_ + patch->size() < queues.size()) {
+      patch_bytes_ += patch->size();
+      note->queues_patch = *std::move(patch);
+      return;
+    }
+  }
+  note->queues = noted_queues_ = std::move(queues);
+  queues_noted_ms_ = date_ms_;
+  patch_bytes_ = 0;
+}
+
 std::optional<TailNote> TailSource::TakeNote(int64_t erase_ms) {
   TailNote note = std::exchange(note_, {});
   const bucket::BucketState& chunks = state_.chunks();
@@ -99,13 +121,7 @@ std::optional<TailNote> TailSource::TakeNote(int64_t erase_ms) {
     noted_serial_ = chunks.serial();
     chunks_noted_ms_ = date_ms_;
   }
-  const bool has_queues = !state_.queues().is_unused();
-  if (has_queues &&
-      (core_.queue_changes() != noted_queue_changes_ || IsStale(queues_noted_ms_, erase_ms))) {
-    note.queues = state_.queues().Encode();
-    noted_queue_changes_ = core_.queue_changes();
-    queues_noted_ms_ = date_ms_;
-  }
+  NoteQueues(erase_ms, &note);
   if (!note.block.empty()) {
     if (pieces_.size() < kMaxMarks) pieces_.push_back({date_ms_, 0});
     pieces_.back().offset = note.end_offset;
@@ -120,7 +136,8 @@ std::optional<TailNote> TailSource::TakeNote(int64_t erase_ms) {
       std::exchange(noted_stable_offset_, note.stable_offset) != note.stable_offset;
   const bool has_moved =
       std::exchange(noted_start_, start) != start || has_cleaned || has_stabilized;
-  if (!has_moved && note.chunks.empty() && note.queues.empty() && note.block.empty()) {
+  if (!has_moved && note.chunks.empty() && note.queues.empty() && note.queues_patch.empty() &&
+      note.block.empty()) {
     return std::nullopt;
   }
   return note;

@@ -23,6 +23,7 @@ struct TailNote {
   std::optional<int64_t> stable_offset = {};
   std::string chunks = {};
   std::string queues = {};
+  std::string queues_patch = {};
   std::string block = {};
   int64_t base_offset = 0;  // of the block
   int64_t end_offset = 0;
@@ -67,6 +68,7 @@ class TailSource {
   int64_t NextOffset() const;
   size_t OnRead(int64_t offset, Result<std::vector<raft::Entry>> read);
   bool IsStale(int64_t noted_ms, int64_t erase_ms) const;
+  void NoteQueues(int64_t erase_ms, TailNote* note);
 
   // Constant after construction.
   const PartitionCore& core_;
@@ -89,7 +91,9 @@ class TailSource {
   int64_t noted_end_ = 0;  // of the index; also of one that the next note's records follow
   int64_t chunks_noted_ms_ = 0;
   uint64_t noted_queue_changes_ = 0;
-  int64_t queues_noted_ms_ = 0;
+  int64_t queues_noted_ms_ = 0;  // when `noted_queues_` was, which is their last whole state
+  std::string noted_queues_;
+  size_t patch_bytes_ = 0;    // since then
   std::vector<Mark> pieces_;  // that no noted chunk covers: their tails' dates, and their ends
 
   std::vector<Mark> ends_;  // that the bucket has not reached

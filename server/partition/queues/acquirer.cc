@@ -39,8 +39,17 @@ void Acquirer::DropBatches() {
 bool Acquirer::IsFull() const {
   const size_t runs = std::max(core_.table.runs(), core_.applied().unfinished.size());
   if (runs < kGuaranteedRuns) return false;
-  return runs >= kMaxRuns || core_.memory().runs >= core_.memory().max_runs ||
-         core_.partition.state().queues().unfinished_runs() >= kMaxRunsOfPartition;
+  return runs >= kMaxRuns || !core_.memory().runs.HasRoom(core_.owner) ||
+         !core_.partition_runs.HasRoom(core_.owner);
+}
+
+std::string Acquirer::WhyFull() const {
+  const std::string cause = "too many records are delayed or wait for another attempt";
+  if (!core_.memory().runs.HasRoom(core_.owner)) {
+    return cause + " on the node" + core_.memory().runs.LargestHolder();
+  }
+  if (core_.partition_runs.HasRoom(core_.owner)) return cause;
+  return cause + " in the partition's queues" + core_.partition_runs.LargestHolder();
 }
 
 int64_t Acquirer::LocksLeft() const {
@@ -125,21 +134,32 @@ void Acquirer::Answer() {
 /// A leader that was replaced without knowing it would deliver records that its successor has
 /// accepted. The next calls are served meanwhile, and those of one turn share one confirmation.
 void Acquirer::AnswerOnceConfirmed(Call call, AcquiredRecords acquired) {
+  unconfirmed_[++answers_] = {call.request.worker, acquired.ranges};
   core_.partition.replica().ReadBarrier(
-      [this, lifetime = core_.lifetime().watch(), call = std::move(call),
+      [this, lifetime = core_.lifetime().watch(), number = answers_, call = std::move(call),
        acquired = std::move(acquired)](const Status& leads) mutable {
         if (lifetime.has_ended()) return call.done(QueueMoved());
-        if (leads.ok() && !IsAbandoned(call.request)) return call.done(std::move(acquired));
-        Unlock(call.request.worker.member, acquired.ranges);
+        const bool is_locked = unconfirmed_.erase(number) > 0;
+        if (is_locked && leads.ok() && !IsAbandoned(call.request))
+          return call.done(std::move(acquired));
+        if (is_locked) Unlock(call.request.worker, acquired.ranges);
         if (!leads.ok()) return call.done(leads.error());
         call.done(AcquiredRecords{.lock_ms = acquired.lock_ms, .has_more = true});
       });
 }
 
-void Acquirer::Unlock(const std::string& member, const std::vector<AcquiredRange>& ranges) {
+void Acquirer::UnlockUnanswered() {
+  for (const auto& [number, one] : std::exchange(unconfirmed_, {})) Unlock(one.worker, one.ranges);
+  if (calls_.empty()) return;
+  Call& call = calls_.front();
+  Unlock(call.request.worker, std::exchange(call.builder, {}).Build().ranges);
+  call.is_suspect = false;
+}
+
+void Acquirer::Unlock(const QueueWorkerRef& worker, const std::vector<AcquiredRange>& ranges) {
   std::vector<OffsetRange> not_held;
   for (const AcquiredRange& range : ranges) {
-    core_.table.Acknowledge(member, {range.offsets, AcknowledgeType::kReturn}, core_.Now(),
+    core_.table.Acknowledge(worker, {range.offsets, AcknowledgeType::kReturn}, core_.Now(),
                             &not_held);
   }
   core_.on_change();
@@ -199,7 +219,7 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
       call.builder.BytesWith(*batch, offsets) > call.request.max_bytes) {
     return false;
   }
-  core_.table.Lock(offsets, candidate.state, call.request.worker.member, core_.executor().NowUs());
+  core_.table.Lock(offsets, candidate.state, call.request.worker, core_.executor().NowUs());
   call.builder.Add(batch, {offsets, candidate.state.delivery_count + 1});
   call.is_suspect = is_suspect;
   return true;

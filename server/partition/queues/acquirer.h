@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 
 #include "base/busy_mark.h"
@@ -20,10 +21,9 @@ namespace jangada::server::queues {
 
 class Acquirer {
  public:
-  /// Limits on the unfinished runs of one queue, and of all queues of a partition. At a limit no
-  /// new records are acquired, except by a queue that has fewer than kGuaranteedRuns.
+  /// The limit on the unfinished runs of one queue. There, or without room in a RunBudget, no new
+  /// records are acquired, except by a queue that has fewer than kGuaranteedRuns.
   static constexpr size_t kMaxRuns = 100'000;
-  static constexpr size_t kMaxRunsOfPartition = 200'000;
   static constexpr size_t kGuaranteedRuns = 500;
 
   Acquirer(QueueCore& core, const SettleJournal& journal) : core_(core), journal_(journal) {}
@@ -36,6 +36,10 @@ class Acquirer {
   bool HasWork() const { return LocksLeft() > 0 && Choose().has_value(); }
   bool is_idle() const { return calls_.empty(); }
   bool IsFull() const;
+  /// REQUIRES: IsFull().
+  std::string WhyFull() const;
+  /// Unlocks the records that no worker has been told of yet.
+  void UnlockUnanswered();
   /// The error of the last read if it met damaged data; otherwise empty.
   const std::string& damage() const { return damage_; }
   const LocalReadFallback& fallback() const { return fallback_; }
@@ -54,6 +58,10 @@ class Acquirer {
     int reads = 0;
     bool is_suspect = false;
   };
+  struct Unconfirmed {
+    QueueWorkerRef worker;
+    std::vector<AcquiredRange> ranges;
+  };
   struct Candidate {
     OffsetRange offsets;
     DeliveryTable::InFlightState state = {};
@@ -64,7 +72,7 @@ class Acquirer {
   void Resume(const BusyMark::Hold& hold);
   void Answer();
   void AnswerOnceConfirmed(Call call, AcquiredRecords acquired);
-  void Unlock(const std::string& member, const std::vector<AcquiredRange>& ranges);
+  void Unlock(const QueueWorkerRef& worker, const std::vector<AcquiredRange>& ranges);
   int64_t LocksLeft() const;
   std::optional<Candidate> Choose() const;
   /// Suspects aside.
@@ -79,6 +87,8 @@ class Acquirer {
   QueueCore& core_;
   const SettleJournal& journal_;
   std::deque<Call> calls_;
+  std::map<uint64_t, Unconfirmed> unconfirmed_;  // by their number among `answers_`
+  uint64_t answers_ = 0;
   BatchWindow fresh_{core_.memory()};
   BatchWindow retried_{core_.memory()};
   DueRecordCache due_records_{core_.memory()};  // copied from batches that `retried_` held

@@ -35,13 +35,16 @@ struct Change {
     kSkip = 1,     // they hold no record that the queue may see
     kArchive = 2,  // the records are dead, and can be redriven
     kPut = 3,      // the records get the state `unfinished`, even if they were dead
+    kExplain = 4,  // a worker has said why they are dead; from kDeadReasonsFeatureLevel on
   };
   Kind kind = Kind::kAccept;
   OffsetRange offsets;
   Unfinished unfinished = {};
+  std::string reason = {};
   static void Fields(auto& m, auto& v) {
     v(m.kind), v(m.offsets);
     if (m.kind == Kind::kPut) v(m.unfinished);
+    if (m.kind == Kind::kExplain) v(m.reason);
   }
   friend bool operator==(const Change&, const Change&) = default;
 };
@@ -59,6 +62,17 @@ struct DeadLetterBatch {
     v(m.target), v(m.producer_id), v(m.sequence), v(m.date_ms), v(m.copies_records), v(m.offsets);
   }
   friend bool operator==(const DeadLetterBatch&, const DeadLetterBatch&) = default;
+};
+
+/// A lock that a leader passes on to its successor. It is no part of the replicated state: a
+/// leader that does not know it only delivers its records again.
+struct HandedLock {
+  OffsetRange offsets;
+  std::string member;
+  int64_t stream = 0;
+  int64_t left_ms = 0;
+  static void Fields(auto& m, auto& v) { v(m.offsets), v(m.member), v(m.stream), v(m.left_ms); }
+  friend bool operator==(const HandedLock&, const HandedLock&) = default;
 };
 
 /// Begins a queue at `start`, or resets it to there. `id`: see QueueBinding.
@@ -85,9 +99,12 @@ struct SettleQueue {
   bool ends_dead_letter_batch = false;
   std::optional<DeadLetterBatch> dead_letter_batch = {};
   bool forgets_gone = false;  // a redrive has reported the dead records that are gone
+  /// They hold until the queue's next command. From kLockHandoverFeatureLevel on.
+  std::vector<HandedLock> locks = {};
   static void Fields(auto& m, auto& v) {
     v(m.id), v(m.next), v(m.changes), v(m.ends_dead_letter_batch), v(m.dead_letter_batch),
         v(m.forgets_gone);
+    v.Trailing(m.locks);
   }
   friend bool operator==(const SettleQueue&, const SettleQueue&) = default;
 };

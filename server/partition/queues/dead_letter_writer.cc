@@ -81,6 +81,15 @@ bool DeadLetterWriter::IsBatchOutdated() const {
           topic->name != core_.config.dead_letter_topic);
 }
 
+Status DeadLetterWriter::Admit(GroupId target) const {
+  LetterGate* gate = core_.partition.options().letter_gate;
+  const auto topic = core_.host().metadata()->FindTopicOfGroup(target);
+  if (gate == nullptr || core_.letter_writer.empty()) return {};
+  if (topic == nullptr)
+    return Error{ErrorCode::kUnavailable, "this node does not know their topic yet"};
+  return gate->Admit(core_.letter_writer, topic->name);
+}
+
 void DeadLetterWriter::Poll() {
   if (writing_.is_set() || backoff_timer_.is_pending()) return;
   if (IsBatchOutdated()) EndBatch();
@@ -104,6 +113,7 @@ void DeadLetterWriter::Poll() {
 void DeadLetterWriter::WriteBatch(const std::vector<int64_t>& offsets) {
   Steps()
       .While(core_.lifetime().watch())
+      .Then([this](const Next& next) { next(Admit(target_.group)); })
       .Then([this, offsets](const Next& next) { next(CollectRecords(offsets)); })
       .Then([this](const Next& next) { CopyRecords(next); })
       .Then([this](const Next& next) { logged_batch_ ? next() : EnsureProducer(next); })
@@ -125,7 +135,8 @@ Status DeadLetterWriter::CollectRecords(const std::vector<int64_t>& offsets) {
       if (run.value.state != RecordState::kArchiving) continue;
       records_.push_back({offset,
                           {.delivery_count = run.value.delivery_count,
-                           .dead_letter_reason = run.value.dead_letter_reason}});
+                           .dead_letter_reason = run.value.dead_letter_reason},
+                          run.value.reason});
     }
   }
   if (records_.size() == offsets.size() && !offsets.empty()) return {};
@@ -215,7 +226,12 @@ void DeadLetterWriter::SendBatch(const Next& next) {
   }
   Result<Bytes> batch = BuildDeadLetters(origin(), *logged_batch_, records_);
   if (!batch.ok()) return next(batch.error());
-  const auto on_sent = [this, next](const Status& sent) { next(OnSent(sent)); };
+  const auto on_sent = [this, next, bytes = batch->size()](const Status& sent) {
+    LetterGate* gate = core_.partition.options().letter_gate;
+    if (gate != nullptr && IsWritten(sent) && !core_.letter_writer.empty())
+      gate->Charge(core_.letter_writer, bytes);
+    next(OnSent(sent));
+  };
   core_.host().SendDeadLetters(core_.partition.group(), target_.group, *std::move(batch),
                                core_.lifetime().Guard(on_sent));
 }

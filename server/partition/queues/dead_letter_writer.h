@@ -43,6 +43,8 @@ class DeadLetterWriter {
   DeadLetterOrigin origin() const { return {core_.applied().name, core_.partition.where()}; }
   Result<Target> FindTarget() const;
   bool IsBatchOutdated() const;
+  /// Asks the node's LetterGate.
+  Status Admit(GroupId target) const;
   void WriteBatch(const std::vector<int64_t>& offsets);
   // The steps of WriteBatch.
   Status CollectRecords(const std::vector<int64_t>& offsets);

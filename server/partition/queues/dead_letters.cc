@@ -20,6 +20,7 @@ std::string ReasonTextOf(const DeadRecord& dead) {
                           : "The record has reached the limit of deliveries.";
   if (dead.copy == DeadRecord::Copy::kTooLarge) cause += " It is too large to be copied here.";
   if (dead.copy == DeadRecord::Copy::kGone) cause += " It was deleted before it could be copied.";
+  if (!dead.reason.empty()) cause += " Reason: " + dead.reason;
   return cause;
 }
 
@@ -57,7 +58,7 @@ void CopyInto(DeadRecord& dead, const storage::RecordView& view, size_t most_byt
 
 size_t DeadLetterBytes(const DeadLetterOrigin& origin, const DeadRecord& dead) {
   return kLetterOverheadBytes + origin.queue.size() + origin.source.topic.size() +
-         ContentBytes(dead.record);
+         dead.reason.size() + ContentBytes(dead.record);
 }
 
 Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
@@ -79,7 +80,9 @@ Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
       TRY_ASSIGN(view, walker.Next());
     }
     dead.copy = DeadRecord::Copy::kGone;
-    if (view && view->offset_delta == delta) CopyInto(dead, *view, most_record_bytes);
+    if (view && view->offset_delta == delta) {
+      CopyInto(dead, *view, most_record_bytes - std::min(most_record_bytes, dead.reason.size()));
+    }
     bytes += ContentBytes(dead.record);
     copied.push_back(std::move(dead));
   }

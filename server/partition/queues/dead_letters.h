@@ -19,6 +19,7 @@ struct DeadRecord {
   enum class Copy : uint8_t { kNotWanted, kWhole, kCompressed, kTooLarge, kGone };
   int64_t offset = 0;
   Unfinished unfinished;
+  std::string reason = {};  // as its worker gave it
   Copy copy = Copy::kNotWanted;
   Record record = {};  // with kWhole and kCompressed
 };

@@ -16,6 +16,22 @@ constexpr int64_t kSuspectsPauseUs = 250'000;
 /// Above every delivery count.
 constexpr int64_t kFirstRankOfAbandoned = int64_t{1} << 32;
 
+/// So many runs are looked at to find the oldest delayed one.
+constexpr int kMostRunsSearched = 1'000;
+
+bool IsHeldBy(const DeliveryTable::InFlightState& in_flight, const QueueWorkerRef& worker,
+              const Acknowledgement& acknowledgement) {
+  const int32_t named = acknowledgement.delivery_count;
+  return in_flight.state == RecordState::kAcquired && in_flight.member == worker.member &&
+         (named == 0 || named == in_flight.delivery_count + 1) &&
+         (!acknowledgement.is_by_node || in_flight.stream == worker.stream);
+}
+
+/// 0: at once. The date was rounded down.
+int64_t DueAfter(int64_t wait_ms, ClockReading now) {
+  return wait_ms > 0 ? now.date_ms + std::min(wait_ms, kMaxQueueDelayMs) + 1 : 0;
+}
+
 /// Available runs are sorted by this. The suspects come last, whatever the delivery limit is.
 int64_t RankOf(const DeliveryTable::InFlightState& in_flight) {
   return (in_flight.was_abandoned ? kFirstRankOfAbandoned : 0) + in_flight.delivery_count;
@@ -47,6 +63,12 @@ DeliveryTable::DeliveryTable(const QueueState& state, int64_t log_start_offset,
   for (const auto& [first, run] : state.unfinished.runs()) {
     Place(run.offsets, run.value, {.was_abandoned = run.value.delivery_count > 0});
   }
+  for (const auto& [first, reason] : state.reasons.runs()) {
+    for (Run run : runs_.Within(reason.offsets)) {
+      run.value.reason = reason.value;
+      if (run.value.state == RecordState::kArchiving) runs_.Put(run.offsets, std::move(run.value));
+    }
+  }
   next_ = std::max(next_, log_start_offset);
 }
 
@@ -55,6 +77,19 @@ DeliveryTable::DeliveryTable(const QueueState& state, int64_t log_start_offset,
 const DeliveryTable::Run* DeliveryTable::First(RecordState state) const {
   const auto& order = Of(state).order;
   return order.empty() ? nullptr : &runs_.runs().at(order.begin()->second);
+}
+
+const DeliveryTable::Run* DeliveryTable::LastDue() const {
+  const auto& order = Of(RecordState::kDelayed).order;
+  return order.empty() ? nullptr : &runs_.runs().at(order.rbegin()->second);
+}
+
+const DeliveryTable::Run* DeliveryTable::OldestDelayed() const {
+  int left = runs(RecordState::kDelayed) > 0 ? kMostRunsSearched : 0;
+  for (auto run = runs_.runs().begin(); left > 0 && run != runs_.runs().end(); ++run, --left) {
+    if (run->second.value.state == RecordState::kDelayed) return &run->second;
+  }
+  return nullptr;
 }
 
 int64_t DeliveryTable::FirstRankOfSuspects() const {
@@ -129,12 +164,13 @@ std::vector<int64_t> DeliveryTable::ArchivingOffsets(size_t most) const {
 
 // ---- acquiring ----
 
-void DeliveryTable::Lock(OffsetRange offsets, InFlightState before, const std::string& member,
+void DeliveryTable::Lock(OffsetRange offsets, InFlightState before, const QueueWorkerRef& worker,
                          int64_t now_us) {
   next_ = std::max(next_, offsets.end);
   before.state = RecordState::kAcquired;
   before.until = now_us + config_.lock_ms * 1000;
-  before.member = member;
+  before.member = worker.member;
+  before.stream = worker.stream;
   runs_.Put(offsets, std::move(before));
 }
 
@@ -164,8 +200,9 @@ void DeliveryTable::MakeDueAvailable(int64_t date_ms, ClockReading now) {
 
 // ---- acknowledging and releasing ----
 
-void DeliveryTable::Acknowledge(const std::string& member, const Acknowledgement& acknowledgement,
-                                ClockReading now, std::vector<OffsetRange>* not_held) {
+void DeliveryTable::Acknowledge(const QueueWorkerRef& worker,
+                                const Acknowledgement& acknowledgement, ClockReading now,
+                                std::vector<OffsetRange>* not_held) {
   OffsetRange rest = acknowledgement.offsets;
   const auto refuse = [&](OffsetRange offsets) {
     if (!offsets.empty() && acknowledgement.type != AcknowledgeType::kGap)
@@ -173,36 +210,44 @@ void DeliveryTable::Acknowledge(const std::string& member, const Acknowledgement
   };
   // No member holds more, and a longer range would make this walk all runs.
   const bool is_plausible = rest.size() <= records(RecordState::kAcquired) + (int64_t{1} << 14);
-  for (const Run& run : runs_.Within(is_plausible ? rest : OffsetRange())) {
-    if (run.value.state != RecordState::kAcquired || run.value.member != member) continue;
+  for (Run& run : runs_.Within(is_plausible ? rest : OffsetRange())) {
+    if (!IsHeldBy(run.value, worker, acknowledgement)) continue;
     refuse({rest.first, run.offsets.first});
     rest.first = run.offsets.end;
-    AcknowledgeHeld(run, acknowledgement, now);
+    run.value.stream = worker.stream;
+    AcknowledgeHeld(std::move(run), acknowledgement, now);
   }
   refuse(rest);
 }
 
-void DeliveryTable::AcknowledgeHeld(const Run& held, const Acknowledgement& acknowledgement,
+void DeliveryTable::AcknowledgeHeld(Run held, const Acknowledgement& acknowledgement,
                                     ClockReading now) {
   switch (acknowledgement.type) {
     case AcknowledgeType::kGap: return Finish(held.offsets, Change::Kind::kSkip);
     case AcknowledgeType::kAccept: return Finish(held.offsets, Change::Kind::kAccept);
-    case AcknowledgeType::kRelease: {
-      Run released = held;
-      released.value.was_abandoned = false;
-      return Fail(released, acknowledgement.delay_ms, now);
-    }
-    case AcknowledgeType::kReject: return BeginArchiving(held, DeadLetterReason::kRejected);
-    case AcknowledgeType::kRenew: return Renew(held, acknowledgement.delay_ms, now.us);
-    case AcknowledgeType::kReturn:
-      if (IsSuspect(held.value)) suspects_wait_until_us_ = now.us + kSuspectsPauseUs;
-      return Place(held.offsets, {.delivery_count = held.value.delivery_count}, held.value);
+    case AcknowledgeType::kRelease:
+      held.value.was_abandoned = false;
+      held.value.reason = acknowledgement.reason;
+      return Fail(held, acknowledgement.delay_ms, now);
+    case AcknowledgeType::kReject:
+      held.value.reason = acknowledgement.reason;
+      return BeginArchiving(held, DeadLetterReason::kRejected);
+    case AcknowledgeType::kRenew: return Renew(std::move(held), acknowledgement.delay_ms, now.us);
+    case AcknowledgeType::kReturn: return Return(held, acknowledgement.delay_ms.value_or(0), now);
   }
+}
+
+void DeliveryTable::Return(const Run& held, int64_t delay_ms, ClockReading now) {
+  const Unfinished unfinished{held.value.delivery_count, DueAfter(delay_ms, now)};
+  if (delay_ms > 0) return Put(held.offsets, unfinished, held.value);
+  if (IsSuspect(held.value)) suspects_wait_until_us_ = now.us + kSuspectsPauseUs;
+  Place(held.offsets, unfinished, held.value);
 }
 
 void DeliveryTable::Renew(Run held, std::optional<int64_t> within_ms, int64_t now_us) {
   held.value.until = within_ms ? std::min(held.value.until, now_us + *within_ms * 1000)
                                : now_us + config_.lock_ms * 1000;
+  held.value.is_inherited = false;
   runs_.Put(held.offsets, std::move(held.value));
 }
 
@@ -223,7 +268,33 @@ void DeliveryTable::ReleaseAllOf(const std::string& member, ClockReading now) {
 void DeliveryTable::ExpireLocks(ClockReading now) {
   while (const Run* held = First(RecordState::kAcquired)) {
     if (held->value.until > now.us) return;
-    Abandon(*held, now);
+    held->value.is_inherited ? Return(Run(*held), 0, now) : Abandon(*held, now);
+  }
+}
+
+std::vector<HandedLock> DeliveryTable::LocksToHandOver(int64_t now_us) const {
+  std::vector<HandedLock> locks;
+  for (const auto& [until_us, first] : Of(RecordState::kAcquired).order) {
+    const Run& run = runs_.runs().at(first);
+    if (run.value.stream == 0) continue;
+    locks.push_back({run.offsets, run.value.member, run.value.stream, (until_us - now_us) / 1000});
+  }
+  return locks;
+}
+
+void DeliveryTable::Inherit(const std::vector<HandedLock>& locks, int64_t since_us) {
+  for (const HandedLock& lock : locks) {
+    for (Run run : runs_.Within(lock.offsets)) {
+      // A record that fell due is still delayed in the log.
+      if (run.value.state == RecordState::kArchiving) continue;
+      if (run.value.state == RecordState::kDelayed) run.value.fell_due_ms = run.value.until;
+      run.value.state = RecordState::kAcquired;
+      run.value.is_inherited = true;
+      run.value.until = since_us + std::clamp<int64_t>(lock.left_ms, 0, config_.lock_ms) * 1000;
+      run.value.member = lock.member;
+      run.value.stream = lock.stream;
+      runs_.Put(run.offsets, std::move(run.value));
+    }
   }
 }
 
@@ -244,19 +315,21 @@ void DeliveryTable::Fail(const Run& held, std::optional<int64_t> delay_ms, Clock
   const int32_t delivery_count = held.value.delivery_count + 1;
   if (delivery_count >= config_.delivery_limit)
     return BeginArchiving(held, DeadLetterReason::kDeliveryLimitReached);
-  const int64_t wait_ms =
-      std::min(delay_ms.value_or(config_.BackoffAfter(delivery_count)), kMaxQueueDelayMs);
-  // The date was rounded down.
-  Put(held.offsets,
-      {.delivery_count = delivery_count, .due_ms = wait_ms > 0 ? now.date_ms + wait_ms + 1 : 0},
+  const int64_t wait_ms = delay_ms.value_or(config_.BackoffAfter(delivery_count));
+  Put(held.offsets, {.delivery_count = delivery_count, .due_ms = DueAfter(wait_ms, now)},
       held.value);
 }
 
 void DeliveryTable::BeginArchiving(const Run& held, DeadLetterReason dead_letter_reason) {
-  if (config_.dead_letter_topic.empty()) return Archive(held.offsets);
-  Put(held.offsets,
-      {.delivery_count = held.value.delivery_count + 1, .dead_letter_reason = dead_letter_reason},
-      {});
+  if (config_.dead_letter_topic.empty()) {
+    Archive(held.offsets);
+  } else {
+    Put(held.offsets,
+        {.delivery_count = held.value.delivery_count + 1, .dead_letter_reason = dead_letter_reason},
+        {.reason = held.value.reason});
+  }
+  if (held.value.reason.empty()) return;
+  RecordChange({Change::Kind::kExplain, held.offsets, {}, held.value.reason});
 }
 
 void DeliveryTable::Archive(OffsetRange offsets) { Finish(offsets, Change::Kind::kArchive); }
@@ -294,6 +367,7 @@ void DeliveryTable::Place(OffsetRange offsets, const Unfinished& unfinished,
                           .fell_due_ms = unfinished.due_ms > 0 ? 0 : before.fell_due_ms};
   if (unfinished.dead_letter_reason != DeadLetterReason::kNone) {
     in_flight.state = RecordState::kArchiving;
+    in_flight.reason = before.reason;
     return runs_.Put(offsets, in_flight);
   }
   if (unfinished.due_ms > 0) {
@@ -307,7 +381,7 @@ void DeliveryTable::Place(OffsetRange offsets, const Unfinished& unfinished,
 void DeliveryTable::RecordChange(const Change& change) {
   Change* last = changes_.empty() ? nullptr : &changes_.back();
   if (last == nullptr || last->kind != change.kind || last->unfinished != change.unfinished ||
-      last->offsets.end != change.offsets.first) {
+      last->reason != change.reason || last->offsets.end != change.offsets.first) {
     return changes_.push_back(change);
   }
   last->offsets.end = change.offsets.end;

@@ -2,7 +2,8 @@
 // applied state, all that the leader has decided since, and which member has acquired which
 // records. The leader's commands commit in their order or it ceases to lead, so it never has to
 // take a decision back. Each decision that must last leaves a Change for the log. Acquisition locks
-// leave none, so a new leader delivers all unfinished records again.
+// leave none, so a new leader delivers all unfinished records again, but for those whose locks
+// its predecessor has handed over.
 //
 // A record is a suspect if it may be what crashes its workers: its last delivery ended without a
 // settlement, and it is close to the delivery limit. The log does not say why a delivery failed, so
@@ -36,10 +37,13 @@ class DeliveryTable {
     RecordState state = RecordState::kAvailable;
     DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
     bool was_abandoned = false;  // its last failed delivery ended without a settlement
+    bool is_inherited = false;   // the lock was handed over, and was not renewed since
     int32_t delivery_count = 0;  // of the deliveries that have failed
     int64_t until = 0;           // the due date (ms), or when the lock expires (us)
     int64_t fell_due_ms = 0;     // the end of its last delay; 0: it had none
     std::string member = {};     // that holds the lock
+    int64_t stream = 0;          // of that member; see QueueWorkerRef
+    std::string reason = {};     // for the dead letter
     friend bool operator==(const InFlightState&, const InFlightState&) = default;
   };
   /// The runs in each state, sorted by the order in which they are taken, then by first offset.
@@ -69,6 +73,10 @@ class DeliveryTable {
   int64_t records(RecordState state) const { return Of(state).records; }
   /// The run with the fewest deliveries, the earliest date or lock, or the lowest offset.
   const Run* First(RecordState state) const;
+  /// The delayed run that falls due last.
+  const Run* LastDue() const;
+  /// The delayed run with the lowest offset, unless many other runs come before it.
+  const Run* OldestDelayed() const;
   /// The available run with the most deliveries, suspects aside.
   const Run* LastAvailable() const;
   /// The first of the available runs that begin at `offset` or later, suspects aside.
@@ -88,17 +96,23 @@ class DeliveryTable {
   std::vector<int64_t> ArchivingOffsets(size_t most) const;
 
   // REQUIRES, for these three: the offsets lie in one available run, or begin at next().
-  void Lock(OffsetRange offsets, InFlightState before, const std::string& member, int64_t now_us);
+  void Lock(OffsetRange offsets, InFlightState before, const QueueWorkerRef& worker,
+            int64_t now_us);
   void Delay(OffsetRange offsets, int64_t due_ms);
   void Skip(OffsetRange offsets);
 
   /// Appends the offsets that the member does not hold to `not_held`. A renewal with a delay
   /// shortens the lock to that time: the node of a gRPC worker sends it when it has lost touch with
   /// the worker, which may still renew or return the record from another node.
-  void Acknowledge(const std::string& member, const Acknowledgement& acknowledgement,
+  void Acknowledge(const QueueWorkerRef& worker, const Acknowledgement& acknowledgement,
                    ClockReading now, std::vector<OffsetRange>* not_held);
   void ReleaseAllOf(const std::string& member, ClockReading now);
   void ExpireLocks(ClockReading now);
+  /// The locks whose workers follow the partition to its next leader.
+  std::vector<HandedLock> LocksToHandOver(int64_t now_us) const;
+  /// `since_us`: when the locks were handed over. One that runs out without a renewal costs no
+  /// delivery, since its worker may have returned the record at the last moment.
+  void Inherit(const std::vector<HandedLock>& locks, int64_t since_us);
   /// Makes all acquired records available again, without counting a delivery.
   void UnlockAll();
   /// Records that wait for the dates in their headers are due now.
@@ -119,10 +133,12 @@ class DeliveryTable {
   const Index::OfState& Of(RecordState state) const {
     return runs_.index().states.at(static_cast<size_t>(state));
   }
-  void AcknowledgeHeld(const Run& held, const Acknowledgement& acknowledgement, ClockReading now);
+  void AcknowledgeHeld(Run held, const Acknowledgement& acknowledgement, ClockReading now);
+  void Return(const Run& held, int64_t delay_ms, ClockReading now);
   void Renew(Run held, std::optional<int64_t> within_ms, int64_t now_us);
   void Abandon(Run held, ClockReading now);
   void Fail(const Run& held, std::optional<int64_t> delay_ms, ClockReading now);
+  /// The run's `reason` is logged with it.
   void BeginArchiving(const Run& held, DeadLetterReason dead_letter_reason);
   void Finish(OffsetRange offsets, Change::Kind kind);
   /// `before` gives what only the leader knows of the records.

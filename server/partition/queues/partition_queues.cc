@@ -20,11 +20,18 @@ Error NotOpenYet() {
 PartitionQueues::PartitionQueues(const PartitionCore& core, OffsetFinder& finder, ReadLog read)
     : core_(core), finder_(finder), read_(std::move(read)) {}
 
-PartitionQueues::~PartitionQueues() {
-  if (counted_runs_ > 0) core_.options().queue_memory->runs -= counted_runs_;
-}
+PartitionQueues::~PartitionQueues() = default;
 
 // ---- events ----
+
+void PartitionQueues::Follow() {
+  run_counts_.Update();
+  Reconcile(/*is_current=*/false);
+}
+
+void PartitionQueues::OnTransferBegins() {
+  for (const auto& [name, leader] : leaders_) leader->HandOver();
+}
 
 void PartitionQueues::OnLeadershipLost() {
   term_.Restart();
@@ -33,19 +40,19 @@ void PartitionQueues::OnLeadershipLost() {
   std::exchange(leaders_, {}).clear();
 }
 
+void PartitionQueues::OnSettled(const SettleQueue& command) {
+  handovers_.erase(command.id);
+  if (command.locks.empty() || !core_.state().queues().all().contains(command.id)) return;
+  handovers_[command.id] = {command.locks, core_.executor().NowUs()};
+}
+
 void PartitionQueues::OnReplaced(uint64_t id) {
+  handovers_.erase(id);
   if (changing_.erase(id) > 0) core_.executor().Defer(term_.Guard([this] { Follow(); }));
 }
 
 void PartitionQueues::OnLogChanged() {
   for (const auto& [name, leader] : leaders_) leader->OnLogChanged();
-}
-
-void PartitionQueues::CountRuns() {
-  const QueueStates& states = core_.state().queues();
-  const size_t runs = states.unfinished_runs() + states.dead_runs();
-  if (runs == counted_runs_ || core_.options().queue_memory == nullptr) return;
-  core_.options().queue_memory->runs += runs - std::exchange(counted_runs_, runs);
 }
 
 // ---- following the metadata ----
@@ -62,6 +69,15 @@ std::map<uint64_t, PartitionQueues::Wanted> PartitionQueues::WantedQueues() cons
     wanted[binding.id] = {reader->second, was_added ? kEarliestOffset : binding.start_ms};
   }
   return wanted;
+}
+
+std::unique_ptr<QueueLeader> PartitionQueues::NewLeader(uint64_t id, const QueueInfo& queue) {
+  auto leader =
+      std::make_unique<QueueLeader>(core_, read_, id, queue, run_counts_.partition_budget());
+  if (const auto handover = handovers_.extract(id)) {
+    leader->Inherit(handover.mapped().locks, handover.mapped().applied_us);
+  }
+  return leader;
 }
 
 /// The metadata of a node that has just started may be older than the partition's log. The leader
@@ -85,8 +101,8 @@ void PartitionQueues::Reconcile(bool is_current) {
     }
     const QueueInfo& queue = *node.mapped().queue;
     std::unique_ptr<QueueLeader>& leader = leaders_[state.name];
-    if (leader == nullptr) leader = std::make_unique<QueueLeader>(core_, read_, id, queue);
-    if (leader->id() == id) leader->UpdateConfig(queue.config);
+    if (leader == nullptr) leader = NewLeader(id, queue);
+    if (leader->id() == id) leader->Update(queue);
   }
   std::erase_if(missing, [this](const auto& entry) { return changing_.contains(entry.first); });
   if (missing.empty() && unwanted.empty()) return;
@@ -195,7 +211,9 @@ void PartitionQueues::Execute(const QueueOrder& order, Callback<Result<QueueOutc
   const bool is_open = *leader != nullptr && WantedQueues().contains((*leader)->id());
   if (queue == nullptr || (!is_open && order.kind != Kind::kFindStart)) return done(NotOpenYet());
   if (order.kind == Kind::kAwaitOpen) return done(QueueOutcome());
-  if (order.kind == Kind::kRedrive) return (*leader)->Redrive(std::move(done));
+  if (order.kind == Kind::kListDead)
+    return done((*leader)->redriver().List(order.offset.value_or(0)));
+  if (order.kind >= Kind::kRedrive) return (*leader)->redriver().Resolve(order, std::move(done));
   FindStart(order, queue->config.read_committed,
             [this, order, done = std::move(done)](const Result<int64_t>& start) mutable {
               if (!start.ok()) return done(start.error());

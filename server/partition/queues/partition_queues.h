@@ -17,6 +17,7 @@
 #include "server/partition/offset_finder.h"
 #include "server/partition/partition_core.h"
 #include "server/partition/queues/requests.h"
+#include "server/partition/queues/run_counts.h"
 #include "server/partition/records_end.h"
 
 namespace jangada::server {
@@ -35,13 +36,15 @@ class PartitionQueues {
   PartitionQueues& operator=(const PartitionQueues&) = delete;
 
   /// The replica is ready to lead, or the metadata has changed the topic or its queues.
-  void Follow() { Reconcile(/*is_current=*/false); }
+  void Follow();
+  void OnTransferBegins();
   void OnLeadershipLost();
   /// The queue was opened, reset or closed in the log.
   void OnReplaced(uint64_t id);
+  void OnSettled(const SettleQueue& command);
   void OnLogChanged();
   /// Adds the runs of the applied state to the node's count.
-  void CountRuns();
+  void CountRuns() { run_counts_.Update(); }
 
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
   /// True: there may be records. False: the time is up.
@@ -59,7 +62,13 @@ class PartitionQueues {
     int64_t start_ms = 0;
   };
 
+  struct Handover {
+    std::vector<HandedLock> locks;
+    int64_t applied_us = 0;
+  };
+
   std::map<uint64_t, Wanted> WantedQueues() const;
+  std::unique_ptr<QueueLeader> NewLeader(uint64_t id, const QueueInfo& queue);
   void Reconcile(bool is_current);
   void ConfirmMetadata();
   void ReconcileLater();
@@ -74,7 +83,8 @@ class PartitionQueues {
   const PartitionCore& core_;
   OffsetFinder& finder_;
   const ReadLog read_;
-  size_t counted_runs_ = 0;
+  RunCounts run_counts_{core_};
+  std::map<uint64_t, Handover> handovers_;  // of the queues whose last command had locks
 
   // Where it leads; else empty.
   std::map<std::string, std::unique_ptr<QueueLeader>> leaders_;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/lifetime.h"
@@ -19,16 +20,20 @@ class QueueCore {
   /// REQUIRES: the queue `its_id` is open in the partition as long as this lives. `its_on_change`
   /// is called when the table has changed.
   QueueCore(const PartitionCore& its_partition, ReadLog its_read, uint64_t its_id,
-            const QueueInfo& queue, std::function<void()> its_on_change)
+            const QueueInfo& queue, const RunBudget& its_partition_runs,
+            std::function<void()> its_on_change)
       : partition(its_partition),
         read(std::move(its_read)),
         on_change(std::move(its_on_change)),
         id(its_id),
-        caller_key(CallerKeyOf(queue.owner)),
+        owner(queue.owner),
+        partition_runs(its_partition_runs),
         config(queue.config),
+        letter_writer(queue.letter_writer),
         table(applied(), partition.state().log_start_offset(), config) {}
 
   const QueueState& applied() const { return partition.state().queues().all().at(id); }
+  bool HasLevel(uint32_t level) const { return partition.options().feature_level() >= level; }
   Executor& executor() const { return partition.executor(); }
   QueueHost& host() const { return *partition.options().queue_host; }
   QueueMemory& memory() const { return *partition.options().queue_memory; }
@@ -64,8 +69,11 @@ class QueueCore {
   const ReadLog read;
   const std::function<void()> on_change;
   const uint64_t id;
-  const CallerKey caller_key;  // the queue's owner, for fair shares of the thread pool
+  const std::string owner;
+  const CallerKey caller_key = CallerKeyOf(owner);  // for fair shares of the thread pool
+  const RunBudget& partition_runs;                  // the unfinished ones of all its queues
   QueueConfig config;
+  Requester letter_writer;
   DeliveryTable table;
 
  private:

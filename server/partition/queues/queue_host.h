@@ -4,11 +4,17 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "base/bytes.h"
 #include "base/callback.h"
 #include "base/result.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/partition/queues/run_budget.h"
+
+namespace jangada::server {
+struct Requester;
+}
 
 namespace jangada::server::queues {
 
@@ -18,16 +24,26 @@ struct QueueMemory {
   /// leader.
   static constexpr size_t kMaxRuns = 2'000'000;
   /// Leaders keep the batches whose records they are delivering. This many bytes are allowed for
-  /// each of `max_runs`.
+  /// each run of the limit.
   static constexpr size_t kKeptBytesOfRun = 128;
 
-  explicit QueueMemory(size_t its_max_runs = kMaxRuns) : max_runs(its_max_runs) {}
+  explicit QueueMemory(size_t max_runs = kMaxRuns) : runs(max_runs) {}
 
-  size_t max_kept_bytes() const { return max_runs * kKeptBytesOfRun; }
+  size_t max_kept_bytes() const { return runs.limit() * kKeptBytesOfRun; }
 
-  const size_t max_runs;
-  std::atomic<size_t> runs = 0;
+  RunBudget runs;
   std::atomic<size_t> kept_bytes = 0;
+};
+
+/// Holds a queue's dead letters to the rights and the quota of the user who named their topic. Any
+/// thread.
+class LetterGate {
+ public:
+  virtual ~LetterGate() = default;
+
+  /// kPermissionDenied, kThrottled: the letters must wait.
+  virtual Status Admit(const Requester& writer, const std::string& topic) = 0;
+  virtual void Charge(const Requester& writer, size_t bytes) = 0;
 };
 
 /// Each call is made on the shard of the group `from`, and is one attempt. `done` runs on that

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/cut_text.h"
+
 namespace jangada::server::queues {
 namespace {
 
@@ -18,8 +20,8 @@ constexpr int64_t kPollAgainUs = 1'000'000;
 }  // namespace
 
 QueueLeader::QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t id,
-                         const QueueInfo& queue)
-    : core_(partition, std::move(read), id, queue, [this] { SchedulePoll(); }) {
+                         const QueueInfo& queue, const RunBudget& partition_runs)
+    : core_(partition, std::move(read), id, queue, partition_runs, [this] { SchedulePoll(); }) {
   SchedulePoll();
 }
 
@@ -28,12 +30,21 @@ QueueLeader::~QueueLeader() {
   watchers_.FailAll(QueueMoved());
 }
 
-void QueueLeader::UpdateConfig(const QueueConfig& config) {
+void QueueLeader::Update(const QueueInfo& queue) {
+  const QueueConfig& config = queue.config;
+  core_.letter_writer = queue.letter_writer;
   if (config == core_.config) return;
   if (core_.config.heeds_deliver_at && !config.heeds_deliver_at) core_.table.IgnoreDueDates();
   core_.config = config;
   acquirer_.DropBatches();
   SchedulePoll();
+}
+
+void QueueLeader::HandOver() {
+  if (!core_.HasLevel(kLockHandoverFeatureLevel)) return;
+  acquirer_.UnlockUnanswered();
+  CatchUpWithTime();
+  journal_.HandOver(core_.table.LocksToHandOver(core_.executor().NowUs()));
 }
 
 void QueueLeader::OnLogChanged() {
@@ -72,13 +83,15 @@ void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
   Acknowledged answer{.lock_ms = core_.config.lock_ms};
   // A member holds no more locks than this, and each acknowledgement may walk some runs.
   int64_t offsets_left = int64_t{1} << 16;
-  for (const Acknowledgement& one : request.acknowledgements) {
+  const bool logs_reasons = core_.HasLevel(kDeadReasonsFeatureLevel);
+  for (Acknowledgement one : request.acknowledgements) {
+    one.reason = logs_reasons ? CutText(one.reason, kMaxFailureReasonBytes) : "";
     offsets_left -= std::min(one.offsets.size(), offsets_left + 1);
     const bool extends_lock = one.type == AcknowledgeType::kRenew && !one.delay_ms;
     if (offsets_left < 0 || (extends_lock && !core_.config.allows_renewal)) {
       answer.not_held.push_back(one.offsets);
     } else {
-      core_.table.Acknowledge(request.worker.member, one, now, &answer.not_held);
+      core_.table.Acknowledge(request.worker, one, now, &answer.not_held);
     }
   }
   if (core_.table.has_changes()) backlog_.OnProgress();
@@ -93,14 +106,16 @@ void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
 QueueBacklog QueueLeader::Backlog() {
   CatchUpWithTime();
   QueueBacklog backlog = backlog_.Backlog();
+  trend_.Observe(backlog, core_.executor().NowUs());
+  trend_.Fill(core_.executor().NowUs(), &backlog);
+  backlog.delay_exceeds_retention = longest_delay_.ExceedsRetention();
   const auto report_stall = [&backlog](QueueStallReason stall_reason, std::string detail) {
     if (detail.empty()) return;
     backlog.stall_reason = stall_reason;
     backlog.stall_detail = std::move(detail);
   };
   if (acquirer_.IsFull() && core_.table.next() < core_.end_offset()) {
-    report_stall(QueueStallReason::kFull,
-                 "too many records are delayed or wait for another attempt");
+    report_stall(QueueStallReason::kFull, acquirer_.WhyFull());
   }
   report_stall(QueueStallReason::kDeadLetters, dead_letter_writer_.stall_reason());
   report_stall(QueueStallReason::kDamaged, acquirer_.damage());
@@ -126,6 +141,7 @@ void QueueLeader::Poll() {
   dead_letter_writer_.Poll();
   journal_.Write();
   backlog_.Update();
+  trend_.CountFinished(core_.applied(), now_us);
   WakeWatchers(now_us);
   watchers_.Expire(now_us);
   if (clean_up_at_us_ != 0 && now_us >= clean_up_at_us_) CleanUp(now_us);
@@ -161,6 +177,7 @@ void QueueLeader::WakeWatchers(int64_t now_us) {
 
 void QueueLeader::CleanUp(int64_t now_us) {
   backlog_.ReadOldestTimestamp();
+  longest_delay_.Search();
   acquirer_.ExpireDueRecords(now_us);
   if (!std::exchange(was_asked_, false) && acquirer_.is_idle()) acquirer_.DropBatches();
   clean_up_at_us_ = acquirer_.keeps_batches() ? now_us + kCleanUpAfterUs : 0;

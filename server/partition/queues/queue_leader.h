@@ -1,17 +1,20 @@
 // QueueLeader: serves one queue in one partition, while this replica leads. Its parts share a
 // QueueCore: the Acquirer acquires records for workers, the SettleJournal logs their settlements,
-// the DeadLetterWriter writes dead letters, and the Redriver makes dead records available again. No
-// timer runs while the queue is idle. On the partition's shard; a `done` must not destroy it.
+// the DeadLetterWriter writes dead letters, and the Redriver lists, redrives and discards dead
+// records. No timer runs while the queue is idle. On the partition's shard; a `done` must not
+// destroy it.
 #pragma once
 
 #include <cstdint>
-#include <utility>
+#include <vector>
 
 #include "base/busy_mark.h"
 #include "base/timer.h"
 #include "server/partition/queues/acquirer.h"
 #include "server/partition/queues/backlog_tracker.h"
+#include "server/partition/queues/backlog_trend.h"
 #include "server/partition/queues/dead_letter_writer.h"
+#include "server/partition/queues/longest_delay.h"
 #include "server/partition/queues/redriver.h"
 #include "server/partition/queues/watchers.h"
 
@@ -19,13 +22,20 @@ namespace jangada::server::queues {
 
 class QueueLeader {
  public:
-  QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t id, const QueueInfo& queue);
+  QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t id, const QueueInfo& queue,
+              const RunBudget& partition_runs);
   ~QueueLeader();
   QueueLeader(const QueueLeader&) = delete;
   QueueLeader& operator=(const QueueLeader&) = delete;
 
   uint64_t id() const { return core_.id; }
-  void UpdateConfig(const QueueConfig& config);
+  void Update(const QueueInfo& queue);
+  /// Passes the locks of gRPC workers on to the partition's next leader.
+  void HandOver();
+  /// REQUIRES: it has served no call yet.
+  void Inherit(const std::vector<HandedLock>& locks, int64_t since_us) {
+    core_.table.Inherit(locks, since_us);
+  }
   /// Records were appended to the log, or its start was trimmed.
   void OnLogChanged();
   /// The topic is in the trash, so workers can no longer acknowledge the records that they hold.
@@ -34,7 +44,7 @@ class QueueLeader {
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
   void Watch(WatchQueue request, Watchers::Done done);
   void Acknowledge(const AcknowledgeRecords& request, Callback<Result<Acknowledged>> done);
-  void Redrive(Callback<Result<QueueOutcome>> done) { redriver_.Redrive(std::move(done)); }
+  Redriver& redriver() { return redriver_; }
   QueueBacklog Backlog();
 
  private:
@@ -51,6 +61,8 @@ class QueueLeader {
   DeadLetterWriter dead_letter_writer_{core_, journal_};
   Redriver redriver_{core_, journal_, acquirer_};
   BacklogTracker backlog_{core_};
+  BacklogTrend trend_{core_.applied()};
+  LongestDelay longest_delay_{core_};
   Watchers watchers_;
 
   BusyMark poll_scheduled_;

@@ -38,6 +38,8 @@ void ApplyChange(QueueState& queue, const Change& change, int64_t log_start_offs
   const OffsetRange offsets = change.offsets.Within({0, queue.next});
   const OffsetRange in_log = offsets.Within({log_start_offset, queue.next});
   if (offsets.empty()) return;
+  if (change.kind == Change::Kind::kExplain) return queue.reasons.Put(in_log, change.reason);
+  if (change.kind != Change::Kind::kArchive) queue.reasons.Erase(offsets);
   const bool is_settled = change.kind == Change::Kind::kPut
                               ? change.unfinished.dead_letter_reason != DeadLetterReason::kNone
                               : change.kind != Change::Kind::kSkip;
@@ -45,7 +47,8 @@ void ApplyChange(QueueState& queue, const Change& change, int64_t log_start_offs
   queue.unfinished.Erase(offsets);
   switch (change.kind) {
     case Change::Kind::kAccept: queue.accepted_total += offsets.size(); return;
-    case Change::Kind::kSkip: return;
+    case Change::Kind::kSkip:
+    case Change::Kind::kExplain: return;
     case Change::Kind::kArchive:
       queue.dead_total += offsets.size();
       queue.dead.Put(in_log, {});
@@ -103,6 +106,27 @@ void VisitQueue(auto& queue, auto& v) {
   v(queue.accepted_total), v(queue.dead_total), v(queue.lost_total);
 }
 
+/// The reasons of all queues follow their states, if there are any.
+struct StoredReason {
+  uint64_t id = 0;
+  OffsetRange offsets;
+  std::string text;
+  static void Fields(auto& m, auto& v) { v(m.id), v(m.offsets), v(m.text); }
+};
+
+/// The queue that has the most of these runs, if all together have more than `limit`.
+template <class Runs>
+QueueState* LargestBeyond(std::map<uint64_t, QueueState>& queues, Runs QueueState::* runs,
+                          size_t limit) {
+  QueueState* largest = nullptr;
+  size_t total = 0;
+  for (auto& [id, queue] : queues) {
+    total += (queue.*runs).size();
+    if (largest == nullptr || (queue.*runs).size() > (largest->*runs).size()) largest = &queue;
+  }
+  return total > limit ? largest : nullptr;
+}
+
 /// Looks at decoded counters. None comes near the bound, below which their sums do not overflow.
 struct CounterCheck {
   static constexpr int64_t kBound = int64_t{1} << 60;
@@ -155,6 +179,7 @@ void QueueStates::Apply(const OpenQueue& command) {
   queue.next = command.start;
   queue.unfinished = {};
   queue.dead.Erase({command.start, INT64_MAX});
+  queue.reasons.Erase({command.start, INT64_MAX});
   queue.dead_letter_batch.reset();
 }
 
@@ -172,13 +197,18 @@ void QueueStates::Apply(const SettleQueue& command, OffsetRange log) {
     queue.gone = 0;
     queue.gone_offsets.clear();
   }
-  while (!queue.dead.empty() && dead_runs() > kMaxDeadRuns) {
-    QueueState& largest = std::ranges::max_element(by_id_, {}, [](const auto& entry) {
-                            return entry.second.dead.size();
-                          })->second;
-    const OffsetRange oldest = largest.dead.runs().begin()->second.offsets;
-    largest.dead.Erase(oldest);
-    RecordGone(largest, oldest);
+  if (!queue.dead.empty() || !queue.reasons.empty()) ForgetOldest();
+}
+
+void QueueStates::ForgetOldest() {
+  while (QueueState* largest = LargestBeyond(by_id_, &QueueState::dead, kMaxDeadRuns)) {
+    const OffsetRange oldest = largest->dead.runs().begin()->second.offsets;
+    largest->dead.Erase(oldest);
+    largest->reasons.Erase(oldest);
+    RecordGone(*largest, oldest);
+  }
+  while (QueueState* largest = LargestBeyond(by_id_, &QueueState::reasons, kMaxReasons)) {
+    largest->reasons.Erase(largest->reasons.runs().begin()->second.offsets);
   }
 }
 
@@ -194,21 +224,10 @@ void QueueStates::Trim(int64_t log_start_offset, int64_t records_end) {
     }
     for (const auto& run : queue.dead.Within(deleted)) RecordGone(queue, run.offsets);
     queue.dead.Erase(deleted);
+    queue.reasons.Erase(deleted);
     queue.lost_total += std::max<int64_t>(0, records_end - queue.next);
     queue.next = std::max(queue.next, log_start_offset);
   }
-}
-
-size_t QueueStates::unfinished_runs() const {
-  size_t runs = 0;
-  for (const auto& [id, queue] : by_id_) runs += queue.unfinished.size();
-  return runs;
-}
-
-size_t QueueStates::dead_runs() const {
-  size_t runs = 0;
-  for (const auto& [id, queue] : by_id_) runs += queue.dead.size();
-  return runs;
 }
 
 // ---- checkpoints ----
@@ -220,6 +239,7 @@ QueueStates QueueStates::Restored(const std::function<uint64_t(uint64_t)>& id_of
     const OffsetRange lost{log.end, queue.next};
     queue.unfinished.Erase(lost);
     queue.dead.Erase(lost);
+    queue.reasons.Erase(lost);
     queue.next = std::min(queue.next, log.end);
     // It names a group of the former cluster; the letters are sent again.
     queue.dead_letter_batch.reset();
@@ -235,7 +255,14 @@ std::string QueueStates::Encode() const {
   ids.reserve(by_id_.size());
   for (const auto& [id, queue] : by_id_) ids.push_back(id);
   out(command_bytes_), out(ids);
-  for (const auto& [id, queue] : by_id_) VisitQueue(queue, out);
+  std::vector<StoredReason> reasons;
+  for (const auto& [id, queue] : by_id_) {
+    VisitQueue(queue, out);
+    for (const auto& [first, run] : queue.reasons.runs()) {
+      reasons.push_back({id, run.offsets, run.value});
+    }
+  }
+  out.Trailing(reasons);
   return std::move(out.out);
 }
 
@@ -252,6 +279,14 @@ std::optional<QueueStates> QueueStates::Decode(std::string_view bytes, int64_t h
     if (queue.next < 0 || queue.next > high_watermark) return std::nullopt;
     check(queue.gone), check(queue.accepted_total), check(queue.dead_total),
         check(queue.lost_total);
+  }
+  std::vector<StoredReason> reasons;
+  in.Trailing(reasons);
+  for (StoredReason& reason : reasons) {
+    const auto queue = states.by_id_.find(reason.id);
+    if (queue == states.by_id_.end()) return std::nullopt;
+    queue->second.reasons.Put(reason.offsets.Within({0, queue->second.next}),
+                              std::move(reason.text));
   }
   if (!in.AtEnd() || !check.is_plausible) return std::nullopt;
   return states;

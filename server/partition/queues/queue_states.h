@@ -25,6 +25,8 @@ struct QueueState {
   // below the log start offset.
   RangeMap<Unfinished> unfinished = {};
   RangeMap<std::monostate> dead = {};
+  /// What workers have said of some of the dead records, and of those that wait for their letters.
+  RangeMap<std::string> reasons = {};
   std::optional<DeadLetterBatch> dead_letter_batch = {};
   /// How many dead records were deleted or forgotten since the last redrive, and the offsets of the
   /// most recent ones.
@@ -60,6 +62,8 @@ class QueueStates {
   /// The limit for all queues of a partition together. Beyond it the oldest dead runs are
   /// forgotten.
   static constexpr size_t kMaxDeadRuns = 100'000;
+  /// The same for the reasons.
+  static constexpr size_t kMaxReasons = 1'000;
 
   void Apply(const OpenQueue& command);
   void Apply(const CloseQueue& command) { by_id_.erase(command.id); }
@@ -74,8 +78,7 @@ class QueueStates {
   const std::map<uint64_t, QueueState>& all() const { return by_id_; }
   CommandBytes& command_bytes() { return command_bytes_; }
   const CommandBytes& command_bytes() const { return command_bytes_; }
-  size_t unfinished_runs() const;
-  size_t dead_runs() const;
+
   /// If true, checkpoints keep the format that older releases read.
   bool is_unused() const { return by_id_.empty() && command_bytes_.empty(); }
 
@@ -86,6 +89,8 @@ class QueueStates {
   friend bool operator==(const QueueStates&, const QueueStates&) = default;
 
  private:
+  void ForgetOldest();
+
   std::map<uint64_t, QueueState> by_id_;
   CommandBytes command_bytes_;
 };

@@ -18,12 +18,31 @@ Redriver::~Redriver() {
   if (done_) done_(QueueMoved());
 }
 
-void Redriver::Redrive(Callback<Result<QueueOutcome>> done) {
+QueueOutcome Redriver::List(int64_t from_offset) const {
+  const QueueState& state = core_.applied();
+  QueueOutcome listed;
+  for (int64_t offset = from_offset; const auto* run = state.dead.FirstFrom(offset); ++offset) {
+    if (listed.dead.size() == kMostListed) {
+      listed.still_dead = 1;
+      break;
+    }
+    offset = std::max(offset, run->offsets.first);
+    const auto reasons = state.reasons.Within({offset, offset + 1});
+    listed.dead.push_back({offset, reasons.empty() ? "" : reasons.front().value});
+  }
+  return listed;
+}
+
+void Redriver::Resolve(const QueueOrder& order, Callback<Result<QueueOutcome>> done) {
   if (busy_.is_set()) {
     return done(Error{ErrorCode::kUnavailable, "another redrive of the queue is under way"});
   }
   hold_ = busy_.Set();
   done_ = std::move(done);
+  kind_ = order.kind;
+  chosen_ = {};
+  if (kind_ == QueueOrder::Kind::kRedrive) chosen_.Put({0, INT64_MAX}, {});
+  for (const OffsetRange& offsets : order.chosen) chosen_.Put(offsets.Within({0, INT64_MAX}), {});
   if (is_last_applied_) return Begin();
   // Commands are applied in order, so an empty one that commits proves that the last redrive has.
   journal_.Amend();
@@ -36,16 +55,26 @@ void Redriver::Redrive(Callback<Result<QueueOutcome>> done) {
 
 void Redriver::Begin() {
   is_last_applied_ = false;
-  outcome_ = {.gone = core_.applied().gone, .gone_offsets = core_.applied().gone_offsets};
-  journal_.Amend().forgets_gone = true;
+  outcome_ = {};
+  if (kind_ == QueueOrder::Kind::kRedrive) {
+    outcome_ = {.gone = core_.applied().gone, .gone_offsets = core_.applied().gone_offsets};
+    journal_.Amend().forgets_gone = true;
+  }
   next_ = 0;
   deadline_us_ = core_.executor().NowUs() + kLongestRedriveUs;
   Walk();
 }
 
 OffsetRange Redriver::NextDead() const {
-  const auto* run = core_.applied().dead.FirstFrom(next_);
-  return run == nullptr ? OffsetRange() : run->offsets.Within({next_, INT64_MAX});
+  for (int64_t from = next_; const auto* chosen = chosen_.FirstFrom(from);) {
+    from = std::max(from, chosen->offsets.first);
+    const auto* dead = core_.applied().dead.FirstFrom(from);
+    if (dead == nullptr) break;
+    const OffsetRange both = dead->offsets.Within({from, chosen->offsets.end});
+    if (!both.empty()) return both;
+    from = dead->offsets.first;
+  }
+  return {};
 }
 
 void Redriver::Walk() {
@@ -53,29 +82,42 @@ void Redriver::Walk() {
   const int64_t clean_point = core_.partition.state().compaction().points().clean_point;
   for (int steps = 0; steps < kRedriveStepsOfTurn; ++steps) {
     const OffsetRange dead = NextDead();
-    if (dead.empty() || acquirer_.IsFull() || core_.executor().NowUs() > deadline_us_) {
-      return Finish();
-    }
-    if (dead.first >= clean_point) {
+    if (dead.empty()) return Finish("");
+    if (core_.executor().NowUs() > deadline_us_)
+      return Finish("one call works for 2 s at most; repeat it");
+    if (kind_ == QueueOrder::Kind::kDiscardChosen) {
+      next_ = dead.end;
+      core_.table.Reopen(dead);
+      core_.table.Skip(dead);
+      outcome_.discarded += dead.size();
+    } else if (acquirer_.IsFull()) {
+      return Finish(
+          "the queue has no room for them; redrive again once its workers have caught up");
+    } else if (dead.first >= clean_point) {
       Reopen(dead, /*are_gone=*/false);
     } else if (!ReopenCompacted(dead)) {
       return;
     }
   }
-  ResumeLater(/*can_continue=*/true);
+  ResumeLater({});
 }
 
-void Redriver::ResumeLater(bool can_continue) {
-  core_.executor().Post(
-      core_.lifetime().Guard([this, can_continue] { can_continue ? Walk() : Finish(); }));
+void Redriver::ResumeLater(const Status& read) {
+  core_.executor().Post(core_.lifetime().Guard([this, read] {
+    if (read.ok()) return Walk();
+    Finish("offset " + std::to_string(NextDead().first) +
+           " cannot be read: " + read.error().message);
+  }));
 }
 
 bool Redriver::ReopenCompacted(OffsetRange offsets) {
   const std::optional<BatchWindow::Extent> extent = window_.Find(offsets.first);
   if (!extent) {
     const auto on_read = [this, first = offsets.first](const Result<FetchResult>& read) {
-      if (read.ok()) window_.Fill(*read, first);
-      ResumeLater(read.ok() && window_.Find(first));
+      if (!read.ok()) return ResumeLater(read.error());
+      window_.Fill(*read, first);
+      if (window_.Find(first)) return ResumeLater({});
+      ResumeLater(Error{ErrorCode::kUnavailable, "the log is being rewritten; redrive again"});
     };
     core_.read({.offset = offsets.first, .max_bytes = kRedriveReadBytes},
                core_.lifetime().Guard(on_read));
@@ -90,8 +132,9 @@ bool Redriver::ReopenCompacted(OffsetRange offsets) {
     Reopen(filled.empty() ? unpacked->Hole(offsets) : filled, /*are_gone=*/filled.empty());
   } else {
     const auto on_unpacked = [this, batch](Result<UnpackedBatch> result) {
-      if (result.ok()) batch->unpacked = *std::move(result);
-      ResumeLater(batch->unpacked.has_value());
+      if (!result.ok()) return ResumeLater(result.error());
+      batch->unpacked = *std::move(result);
+      ResumeLater({});
     };
     RunAside(
         core_.partition.options().workers, core_.caller_key, core_.executor(),
@@ -116,11 +159,13 @@ void Redriver::Reopen(OffsetRange offsets, bool are_gone) {
   }
 }
 
-void Redriver::Finish() {
+void Redriver::Finish(const std::string& stop_cause) {
   window_.Clear();
-  for (const auto& run : core_.applied().dead.Within({next_, INT64_MAX})) {
-    outcome_.still_dead += run.offsets.size();
+  for (OffsetRange dead = NextDead(); !dead.empty(); dead = NextDead()) {
+    outcome_.still_dead += dead.size();
+    next_ = dead.end;
   }
+  outcome_.stop_cause = stop_cause;
   journal_.Amend();  // so that the answer waits for all that was reopened before
   auto on_applied = core_.lifetime().Guard([this] { is_last_applied_ = true; });
   journal_.Await([outcome = std::move(outcome_), hold = std::exchange(hold_, {}), on_applied,

@@ -1,10 +1,12 @@
-// Redriver: makes a queue's dead records available again, and reports those that compaction has
-// removed. It walks the applied dead runs, so one redrive must be applied before the next begins.
-// On the partition's shard.
+// Redriver: lists a queue's dead records, discards them, or makes them available again and reports
+// those that compaction has removed. It walks the applied dead runs, so one redrive must be applied
+// before the next begins. On the partition's shard.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <variant>
 
 #include "base/busy_mark.h"
 #include "server/partition/queues/acquirer.h"
@@ -19,20 +21,25 @@ class Redriver {
   Redriver(const Redriver&) = delete;
   Redriver& operator=(const Redriver&) = delete;
 
-  void Redrive(Callback<Result<QueueOutcome>> done);
+  static constexpr size_t kMostListed = 100;
+
+  QueueOutcome List(int64_t from_offset) const;
+  /// kRedrive, kRedriveChosen or kDiscardChosen.
+  void Resolve(const QueueOrder& order, Callback<Result<QueueOutcome>> done);
 
  private:
   void Begin();
   /// The next dead offsets to visit; empty if there are none.
   OffsetRange NextDead() const;
   void Walk();
-  /// In a later turn, continues the walk or finishes the redrive.
-  void ResumeLater(bool can_continue);
+  /// In a later turn, continues the walk, or finishes the redrive if a record could not be read.
+  void ResumeLater(const Status& read);
   /// Reopens offsets whose records compaction may have removed. Returns false if it must wait for a
   /// read or for unpacking; the walk then resumes afterwards.
   bool ReopenCompacted(OffsetRange offsets);
   void Reopen(OffsetRange offsets, bool are_gone);
-  void Finish();
+  /// `stop_cause`: why it ends before the last dead record, if it does.
+  void Finish(const std::string& stop_cause);
 
   QueueCore& core_;
   SettleJournal& journal_;
@@ -44,6 +51,8 @@ class Redriver {
   bool is_last_applied_ = true;
   BusyMark::Hold hold_;                  // while it walks
   Callback<Result<QueueOutcome>> done_;  // while it walks
+  QueueOrder::Kind kind_ = QueueOrder::Kind::kRedrive;
+  RangeMap<std::monostate> chosen_;
   QueueOutcome outcome_;
   int64_t next_ = 0;
   int64_t deadline_us_ = 0;

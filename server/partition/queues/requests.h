@@ -14,12 +14,16 @@
 namespace jangada::server {
 
 inline constexpr size_t kMaxQueueMemberBytes = 256;
+inline constexpr size_t kMaxFailureReasonBytes = 500;
 
 /// Names a worker: its queue, its member id, and the partition that it addresses.
 struct QueueWorkerRef {
   std::string queue;
   std::string member;
   TopicPartition where;
+  /// Tells a gRPC worker's present stream from its former ones. 0: a worker of Kafka's protocol,
+  /// whose client gives its records up when the partition's leader changes.
+  int64_t stream = 0;
 };
 
 struct AcquireRecords {
@@ -60,13 +64,19 @@ enum class AcknowledgeType : uint8_t {
   kRelease = 2,
   kReject = 3,
   kRenew = 4,
-  kReturn = 5,  // the worker has not seen the records, so the delivery does not count
+  kReturn = 5,  // the work has not begun, so the delivery does not count
 };
 
 struct Acknowledgement {
   OffsetRange offsets;
   AcknowledgeType type = AcknowledgeType::kAccept;
-  std::optional<int64_t> delay_ms = {};  // with kRelease, in the place of the queue's back-off
+  /// With kRelease it replaces the queue's back-off, and with kReturn it postpones the records.
+  std::optional<int64_t> delay_ms = {};
+  int32_t delivery_count = 0;  // it concerns only that delivery; 0: any
+  std::string reason = {};     // why the work has failed
+  /// The worker's node sends it by itself. The worker may have moved on to another node, so it
+  /// concerns only the locks that this stream has acquired or renewed last.
+  bool is_by_node = false;
 };
 
 struct AcknowledgeRecords {
@@ -89,21 +99,33 @@ struct QueueOrder {
     kFindStart = 1,  // answers where kReset would begin
     kReset = 2,      // all from the start on is unfinished and undelivered, all before is finished
     kRedrive = 3,    // dead records are unfinished and undelivered again
+    kRedriveChosen = 4,
+    kDiscardChosen = 5,  // dead records are finished
+    kListDead = 6,       // from `offset` on
   };
   Kind kind = Kind::kAwaitOpen;
   std::string queue;
   TopicPartition where;
   std::optional<int64_t> offset = {};      // the start, moved into the log if it lies outside
   int64_t timestamp_ms = kEarliestOffset;  // else, as for ListOffset
+  std::vector<OffsetRange> chosen = {};
+};
+
+struct ListedDeadRecord {
+  int64_t offset = 0;
+  std::string reason = {};
 };
 
 struct QueueOutcome {
   int64_t start_offset = -1;
   int64_t redriven = 0;
-  int64_t still_dead = 0;  // there was no room for them
+  int64_t still_dead = 0;  // a redrive or a list has stopped before them
   /// Dead records that cannot be redriven, since they were deleted or forgotten.
   int64_t gone = 0;
   std::vector<OffsetRange> gone_offsets = {};  // of the last of those
+  std::string stop_cause = {};
+  int64_t discarded = 0;
+  std::vector<ListedDeadRecord> dead = {};
 };
 
 }  // namespace jangada::server

@@ -23,7 +23,20 @@ void SettleJournal::Await(Callback<Status> done) {
 }
 
 void SettleJournal::Write() {
-  if (!has_unwritten_changes() || is_refused() || under_way_ >= kMostCommandsUnderWay) return;
+  if (!has_unwritten_changes() || retry_timer_.is_pending()) return;
+  if (under_way_ < kMostCommandsUnderWay) Propose();
+}
+
+void SettleJournal::HandOver(std::vector<HandedLock> locks) {
+  next_.locks = std::move(locks);
+  if (has_unwritten_changes() || !next_.locks.empty()) Propose();
+  next_.locks.clear();  // if they were refused, they are outdated by the next try
+  // The next command finds out when a transfer has failed, and it voids the locks in the log.
+  is_handing_over_ = is_amended_ = true;
+  core_.on_change();
+}
+
+void SettleJournal::Propose() {
   next_.id = core_.id;
   next_.next = core_.table.next();
   for (const Change& change : core_.table.TakeChanges()) next_.changes.push_back(change);
@@ -43,7 +56,7 @@ void SettleJournal::Write() {
   if (!proposed.ok()) return OnRefused();
   waiting->swap(waiting_);
   next_ = {};
-  is_amended_ = false;
+  is_amended_ = is_handing_over_ = false;
   refusals_ = 0;
   ++under_way_;
 }

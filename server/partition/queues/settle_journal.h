@@ -29,16 +29,21 @@ class SettleJournal {
   void Await(Callback<Status> done);
   /// Proposes the next command. Called at the end of a turn.
   void Write();
+  /// Proposes all decisions at once, with these locks. Later ones are written, and their callers
+  /// answered, only if the transfer of leadership fails.
+  void HandOver(std::vector<HandedLock> locks);
   /// Whether the replica refuses commands at present, as it does during a transfer of leadership.
-  bool is_refused() const { return retry_timer_.is_pending(); }
+  bool is_refused() const { return is_handing_over_ || retry_timer_.is_pending(); }
 
  private:
   bool has_unwritten_changes() const { return is_amended_ || core_.table.has_changes(); }
+  void Propose();
   void OnRefused();
 
   QueueCore& core_;
   SettleQueue next_;
   bool is_amended_ = false;
+  bool is_handing_over_ = false;
   std::vector<Callback<Status>> waiting_;  // for `next_`
   int under_way_ = 0;
   int refusals_ = 0;  // in a row

@@ -24,7 +24,7 @@ class DeliveryLedgerTest : public ::testing::Test {
     return ledger_.HandOut().value_or(QueueDelivery());
   }
   std::future<Status> Settle(const QueueDelivery& delivery, Outcome outcome = Outcome::kAccept) {
-    return ledger_.Settle(delivery, outcome, std::nullopt);
+    return ledger_.Settle(delivery, {.place = {}, .outcome = outcome});
   }
 
   /// "renew 2, accept 1, "

@@ -59,6 +59,8 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Queue/DescribeQueue": ("describe:@q", Q),
     "Queue/ResetQueue": ("read:@q read:t", {**Q, "places": T}),
     "Queue/RedriveQueue": ("read:@q read:t", {**Q, "places": T}),
+    "Queue/ListDeadRecords": ("read:@q read:t", {**Q, **T}),
+    "Queue/ResolveDeadRecords": ("read:@q read:t", {**Q, "places": T}),
     "Queue/DeleteQueue": ("delete:@q", Q),
     "Transactions/Init": ("write:#x", {**X, "transaction_timeout_ms": -1}),
     "Transactions/CommitOffsets": ("write:#x read:@g read:t", {**X, **G, "offsets": [T]}),

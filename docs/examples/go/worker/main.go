@@ -32,7 +32,8 @@ func main() {
 	_ = stream.Send(&pb.ReceiveRequest{Subscribe: &pb.ReceiveRequest_Subscribe{Queue: "receipts", Topics: []string{"payments"}}})
 	for {
 		for _, job := range must(stream.Recv()).Deliveries {
-			done := &pb.Settlement{Topic: job.Topic, Partition: job.Partition, Offset: job.Record.Offset, Outcome: pb.Settlement_ACCEPT}
+			done := &pb.Settlement{Topic: job.Topic, Partition: job.Partition, Offset: job.Record.Offset,
+				DeliveryId: job.DeliveryId, Outcome: pb.Settlement_ACCEPT}
 			if !json.Valid(job.Record.Value) {
 				done.Outcome = pb.Settlement_REJECT
 			} else if _, err := fmt.Printf("%s\n", job.Record.Value); err != nil {

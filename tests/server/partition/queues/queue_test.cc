@@ -396,7 +396,7 @@ TEST(Queue, AtItsLimitOfRunsItTakesNoNewRecordsAndForgetsNone) {
   EXPECT_LT(state.size(), 2U << 20);
   server::PartitionState restored(1);
   ASSERT_TRUE(restored.Restore(state.view(), kRuns + 1, 0).ok());
-  EXPECT_EQ(restored.queues().unfinished_runs(), size_t{kRuns});
+  EXPECT_EQ(restored.queues().all().at(1).unfinished.size(), size_t{kRuns});
 }
 
 TEST(Queue, ItsCheckpointItsRunsAndAStartDoNotGrowWithWhatIsAcknowledged) {
@@ -415,7 +415,8 @@ TEST(Queue, ItsCheckpointItsRunsAndAStartDoNotGrowWithWhatIsAcknowledged) {
     EXPECT_LT(state.size(), 2'000U);
     server::PartitionState restored(1);
     ASSERT_TRUE(restored.Restore(state.view(), queue.Backlog().end_offset, 0).ok());
-    EXPECT_EQ(restored.queues().unfinished_runs() + restored.queues().dead_runs(), 1U);
+    const server::queues::QueueState& runs = restored.queues().all().at(1);
+    EXPECT_EQ(runs.unfinished.size() + runs.dead.size(), 1U);
   }
 }
 

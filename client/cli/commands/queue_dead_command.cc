@@ -1,0 +1,118 @@
+// jangada queue dead: lists a queue's dead records.
+#include <algorithm>
+#include <iostream>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/cut_text.h"
+#include "client/cli/commands/queue_command.h"
+#include "client/cli/commands/queue_orders.h"
+#include "client/cli/context.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/json_values.h"
+#include "client/cli/parser/values.h"
+
+namespace jangada::client {
+namespace {
+
+constexpr size_t kShownDeadBytes = 100;
+
+struct QueueDeadOptions : QueueOrderOptions {
+  int64_t from = 0;
+  int64_t count = 100;
+};
+
+std::string DeadTable(const std::vector<DeadJob>& jobs, bool color) {
+  Table table({"TOPIC", "PARTITION", "OFFSET", "KEY", "VALUE", "REASON"});
+  for (const DeadJob& job : jobs) {
+    const Table::Cell value =
+        job.unreadable.empty()
+            ? Table::Cell(CutText(job.record.value.value_or(""), kShownDeadBytes))
+            : Table::Cell("(" + Sentence(job.unreadable) + ")", Tone::kWarning);
+    table.Add({job.where.topic, job.where.partition, job.record.offset,
+               CutText(job.record.key.value_or(""), kShownDeadBytes), value, job.reason});
+  }
+  return table.ToString(color);
+}
+
+std::string DeadJson(const std::string& queue, const std::vector<DeadJob>& jobs, bool has_more) {
+  json::Json records = json::Json::array();
+  for (const DeadJob& job : jobs) {
+    json::Json record = json::Json::parse(json::Record(job.where, job.record));
+    record["reason"] = json::TextOrNull(job.reason);
+    record["unreadable"] = json::TextOrNull(job.unreadable);
+    records.push_back(std::move(record));
+  }
+  return json::Document({{"queue", queue}, {"records", records}, {"has_more", has_more}});
+}
+
+Status ListDead(const Context& context, const QueueDeadOptions& options) {
+  const QueueCalls calls{context.client, context.timeout_ms};
+  TRY_ASSIGN(const v1::DescribeQueueResponse queue, calls.Describe(options.queue));
+  TRY_ASSIGN(const std::vector<std::string> topics, TopicsOfOrder(options, queue));
+  if (!options.partitions.empty()) TRY(PartitionsOf(context, topics.front(), options.partitions));
+  const auto is_named = [&](const auto& one) {
+    return std::ranges::count(topics, one.topic()) > 0 &&
+           (options.partitions.empty() ||
+            std::ranges::count(options.partitions, one.partition()) > 0);
+  };
+  const auto most = static_cast<size_t>(options.count);
+  std::vector<DeadJob> jobs;  // one more than is shown tells that there are more
+  for (const v1::QueueBacklog& one : queue.partitions()) {
+    if (one.dead() == 0 || !is_named(one) || jobs.size() > most) continue;
+    TRY_ASSIGN(std::vector<DeadJob> some,
+               calls.ListDead(options.queue, {one.topic(), one.partition()}, options.from,
+                              most + 1 - jobs.size()));
+    std::ranges::move(some, std::back_inserter(jobs));
+  }
+  const bool has_more = jobs.size() > most;
+  if (has_more) jobs.pop_back();
+  TRY(context.output.Print(context.output.json ? DeadJson(options.queue, jobs, has_more)
+                                               : DeadTable(jobs, context.output.color)));
+  if (has_more && !context.output.json)
+    std::cerr << "jangada: there are more; raise --count, or give --partition and --from\n";
+  const auto silent = std::ranges::find_if(queue.silent_partitions(), is_named);
+  if (silent == queue.silent_partitions().end()) return {};
+  return Error{ErrorCode::kUnavailable, Shown({silent->topic(), silent->partition()}) +
+                                            " does not answer, so the list may lack records"};
+}
+
+}  // namespace
+
+Command QueueDeadRow() {
+  const auto options = std::make_shared<QueueDeadOptions>();
+  return {.name = "dead",
+          .about = "List a queue's dead records, and why they died",
+          .more =
+              "It needs no topic for dead letters. REASON is what the worker gave when it rejected "
+              "the record, or "
+              "retried its last delivery. The table shortens long keys and values; the JSON has "
+              "them whole.",
+          .arguments = {QueueArgument(&options->queue), OrderTopicsArgument(&options->topics)},
+          .options = {PartitionOption(&options->partitions),
+                      {.names = "--from",
+                       .value = "OFFSET",
+                       .target = &options->from,
+                       .help = "Only from this offset on",
+                       .at_least = 0},
+                      {.names = "-n,--count",
+                       .value = "N",
+                       .target = &options->count,
+                       .help = "At most so many",
+                       .at_least = 1}},
+          .examples = {{"The first hundred", "jangada queue dead mailers"}},
+          .json = R"({"queue": "string", "has_more": "boolean",
+ "records": [{"topic": "string", "partition": "integer", "offset": "integer",
+              "timestamp_ms": "integer", "key?": "string|null", "key_base64?": "string",
+              "value?": "string|null", "value_base64?": "string",
+              "headers": [{"name": "string", "name_base64?": "string",
+                           "value?": "string|null", "value_base64?": "string"}],
+              "reason": "string|null", "unreadable": "string|null"}]})",
+          .also = {"dlq", "dead-letters", "failed"},
+          .run = [options](const Context& context) { return ListDead(context, *options); }};
+}
+
+}  // namespace jangada::client

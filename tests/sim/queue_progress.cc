@@ -1,0 +1,66 @@
+#include "tests/sim/queue_progress.h"
+
+#include <string>
+
+#include "tests/sim/durations.h"
+
+namespace jangada::sim {
+namespace {
+
+/// Single empty answers come from leaders that hand over, and after a suspect was returned.
+constexpr int kMostEmptyAnswers = 5;
+/// A lock lasts kSimLockMs, but its renewal may be slow on its way.
+constexpr int64_t kLongestLockUs = 3 * kSimLockMs * kMs;
+
+}  // namespace
+
+void QueueProgress::OnWritten(int32_t partition, int64_t offset, int64_t due_ms) {
+  Partition& jobs = partitions_[partition];
+  if (!jobs.delivered_us.contains(offset)) jobs.ready[offset] = {due_ms};
+}
+
+void QueueProgress::OnDelivered(int32_t partition, int64_t offset) {
+  Partition& jobs = partitions_[partition];
+  jobs.ready.erase(offset);
+  jobs.delivered_us[offset] = jobs.locked_us[offset] = context_.world.now_us();
+}
+
+void QueueProgress::OnRenewing(int32_t partition, server::OffsetRange offsets) {
+  for (int64_t offset = offsets.first; offset < offsets.end; ++offset) {
+    partitions_[partition].locked_us[offset] = context_.world.now_us();
+  }
+}
+
+void QueueProgress::OnSettled(int32_t partition, int64_t offset, int64_t arrival_us) {
+  Partition& jobs = partitions_[partition];
+  if (jobs.delivered_us[offset] < arrival_us) jobs.locked_us.erase(offset);
+}
+
+void QueueProgress::OnReleased(int32_t partition, int64_t offset, int64_t arrival_us,
+                               int64_t due_ms) {
+  Partition& jobs = partitions_[partition];
+  if (jobs.delivered_us[offset] < arrival_us) jobs.ready[offset] = {due_ms};
+}
+
+void QueueProgress::OnEmptyAnswer(int32_t partition, int64_t log_start_offset) {
+  Partition& jobs = partitions_[partition];
+  const int64_t now_us = context_.world.now_us();
+  jobs.ready.erase(jobs.ready.begin(), jobs.ready.lower_bound(log_start_offset));
+  std::erase_if(jobs.locked_us,
+                [now_us](const auto& one) { return now_us - one.second > kLongestLockUs; });
+  if (std::ssize(jobs.locked_us) >= context_.swarm.queues.max_locks) return;
+  if (context_.swarm.bucket.is_on && !is_calm_) return;
+  context_.reached.Count(Rare::kFreeWorkerJudged);
+  for (auto& [offset, job] : jobs.ready) {
+    if (job.due_ms > 0 && (!is_calm_ || job.due_ms > context_.NowMs())) continue;
+    if (job.passed++ == 0) job.first_passed_us = now_us;
+    if (job.passed <= kMostEmptyAnswers || now_us - job.first_passed_us < kLongestWaitUs) continue;
+    return context_.judge.Fail(
+        "job-held-up",
+        "offset " + std::to_string(offset) + " of partition " + std::to_string(partition) +
+            " has waited for " + std::to_string((now_us - job.first_passed_us) / kMs) +
+            " ms, in which free workers asked " + std::to_string(job.passed) + " times");
+  }
+}
+
+}  // namespace jangada::sim
