@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "server/bucket/bucket.h"
 #include "server/partition/bucket/tiered_log.h"
 #include "server/partition/lost_markers.h"
 #include "storage/cleaner/cleaned_entries.h"
@@ -25,6 +26,13 @@ bool LostBatches::IsCleanEnough(const raft::Entry& copy, int64_t cleaned) const 
   const LogCleaning& cleaning = replica_.cleaning();
   return std::max(copy.base_offset, cleaned) >= cleaning.promised() &&
          (!storage::IsCleaned(copy) || copy.base_offset < cleaning.mark().clean_point);
+}
+
+bool LostBatches::MayBeInBucket(const storage::DamagedEntry& lost) const {
+  const bucket::Bucket* bucket = core_.options().bucket;
+  return bucket != nullptr && bucket->backup() != nullptr &&
+         bucket->ownership() != bucket::Ownership::kReader &&
+         !searched_.contains(lost.position.index);
 }
 
 void LostBatches::Repair(std::vector<raft::Entry> copies, int64_t cleaned, Callback<Status> done) {
@@ -127,6 +135,13 @@ void LostBatches::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callbac
     if (!entry.is_batch() || entry.base_offset > next || entry.end_offset > end_offset ||
         entry.position.index > replica_.applied()) {
       break;
+    }
+    if (MayBeInBucket(entry)) {
+      if (!command.batches.empty()) break;
+      return done(Error{ErrorCode::kUnavailable,
+                        "the backup may hold these records, and the node has not been able to look "
+                        "there yet; see `jangada bucket status`. If the bucket is gone for good, "
+                        "restart the nodes without object_storage.url"});
     }
     next = entry.end_offset;
     command.batches.push_back(

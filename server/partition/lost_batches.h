@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "base/callback.h"
@@ -20,6 +22,8 @@ class LostBatches {
 
   /// See Partition::RepairLost.
   void Repair(std::vector<raft::Entry> copies, int64_t cleaned, Callback<Status> done);
+  /// See Partition::OnBucketSearched.
+  void OnBucketSearched(std::set<raft::Index> lost) { searched_ = std::move(lost); }
   /// See Partition::GiveUpLost.
   void GiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
   /// Every replica replaces the batches when it applies the command.
@@ -27,6 +31,7 @@ class LostBatches {
 
  private:
   bool IsCleanEnough(const raft::Entry& copy, int64_t cleaned) const;
+  bool MayBeInBucket(const storage::DamagedEntry& lost) const;
   /// GiveUp, once the store has done the writes before: the answer promises readable offsets.
   void GiveUpBehindWrites(int64_t base_offset, int64_t end_offset, Callback<Status> done);
   /// At an offset that cannot be read. See lost_markers.h.
@@ -39,6 +44,7 @@ class LostBatches {
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();
   Replica& replica_ = core_.replica();
+  std::set<raft::Index> searched_;
 };
 
 }  // namespace jangada::server

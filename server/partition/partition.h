@@ -15,7 +15,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/callback.h"
@@ -96,12 +98,18 @@ class Partition final : public ReplicatedLog {
 
   /// Gives up the batches within these offsets of which no replica has a sound copy; answers once
   /// that is committed. Others stay as they are. kUnavailable: a member has yet to say whether it
-  /// has a copy. REQUIRES: the cluster has kRepairFeatureLevel.
+  /// has a copy, or the bucket was not searched for one. REQUIRES: the cluster has
+  /// kRepairFeatureLevel.
   void GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done);
 
   /// Replaces batches of which no replica has a sound copy by those of `copies` that are the same.
   /// They are from the bucket, where compaction has cleaned them below `cleaned`. On any replica.
   void RepairLost(std::vector<raft::Entry> copies, int64_t cleaned, Callback<Status> done);
+  /// These lost entries were looked for in the bucket, so those that are still lost may be given
+  /// up.
+  void OnBucketSearched(std::set<raft::Index> lost) {
+    lost_batches_.OnBucketSearched(std::move(lost));
+  }
 
   queues::PartitionQueues& queues() { return queues_; }
 

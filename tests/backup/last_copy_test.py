@@ -154,6 +154,23 @@ class LastCopyTest(BucketCase):
         self.bucket.set_faults(away=True)
         self.assertEqual({topic: consume(cluster, topic) for topic in sent}, sent)
 
+    def test_a_record_is_not_given_up_while_the_bucket_that_holds_it_is_away(self):
+        cluster = self.start()
+        cluster.create("payments")
+        produce(cluster, "payments", sent := ["rotting" * 20_000])
+        await_upload(cluster.json)
+        cluster.stop()
+        rot(cluster.members[1], b"rotting")
+        self.bucket.set_faults(away=True)
+        cluster.start()
+        wait_until(lambda: "1 " in cluster.attempt("node", "scrub").stdout and cluster.attempt(
+            "recover", "--give-up", "payments/0", "--save", cluster.plan_file).returncode == 0, PATIENCE, "a plan", 0.2)
+        refused = cluster.attempt("recover", "--apply", cluster.plan_file, "--yes", seconds=2)
+        self.assertIn("the backup may hold these records", refused.stderr)
+        self.bucket.set_faults()
+        cluster.do("recover", "--apply", cluster.plan_file, "--yes")
+        self.assertEqual(consume(cluster, "payments"), sent)
+
     def test_in_a_full_bucket_an_erasure_makes_room_and_other_topics_stay_restorable(self):
         cluster, sent = self.start_with_chunks()
         cluster.create("bulk")

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/cli/output/node_name.h"
+#include "client/cli/output/sentences.h"
 #include "client/cli/recover/recover_act.h"
 #include "client/cli/recover/recover_plan.h"
 #include "client/cli/recover/recover_steps.h"
@@ -29,14 +30,16 @@ v1::GiveUpLostRequest RequestFor(const v1::PlannedLoss& loss) {
 
 Status Recoverer::AskLeader(const v1::GiveUpLostRequest& request, const v1::PlannedLoss& loss) {
   return Persist([&]() -> Status {
+    std::string why =
+        "start every node that is down, and give the same plan again; if none is, run `jangada "
+        "node scrub`, and make a new plan";
     if (const v1::SurveyResponse* leader = LeaderAmong(seen_, loss.group_id())) {
       const Status status = to_.calls.GiveUpLost(AddressOf(leader->node_id()), request, kStepMs);
       if (!MayPass(status)) return status;
+      why += " (its leader said: " + Sentence(status.error().message) + ")";
     }
     TRY_ASSIGN(seen_, Look());
-    return NotRecovered(ErrorCode::kUnavailable, loss,
-                        "start every node that is down, and give the same plan again; if none "
-                        "is, run `jangada node scrub`, and make a new plan");
+    return NotRecovered(ErrorCode::kUnavailable, loss, why);
   });
 }
 
@@ -57,7 +60,7 @@ Status Recoverer::GiveUpLosses() {
     }
     for (const v1::PlannedLoss* loss : losses) {
       TRY(AskLeader(RequestFor(*loss), *loss));
-      to_.say(NameOf(*loss) + " are given up");
+      to_.say(NameOf(*loss) + " are given up, unless a sound copy was found meanwhile");
     }
   }
   return {};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "base/for_each.h"
@@ -12,6 +13,8 @@ namespace jangada::server::backup {
 namespace {
 
 constexpr size_t kMostPartitions = 1'000;  // of one try
+constexpr size_t kMostSearched =
+    100'000;  // lost batches of a partition that one try frees to be given up
 constexpr size_t kRepairReadBytes = 1 << 20;
 /// Each try reads the heads of an hour's tails for each partition.
 constexpr int64_t kLongestRecordPauseRounds = 120;
@@ -33,7 +36,7 @@ storage::DamageTable& RecordRepair::damage() const {
 void RecordRepair::Poll() {
   if (repairing_.is_set() || context_.bucket.ownership() != bucket::Ownership::kOwner) return;
   const size_t lost = damage().totals().lost;
-  if (lost > std::exchange(lost_before_, lost)) {
+  if (lost != std::exchange(lost_before_, lost)) {
     backoff_.Reset();
     try_at_us_ = 0;
   }
@@ -59,6 +62,9 @@ void RecordRepair::RepairPartition(GroupId group, Callback<Status> done) {
                          .generation = metadata->backup->generation,
                          .until_ms = context_.NowMs() + ClusterClock::kFarMs,
                          .locates = group};
+  std::set<raft::Index> lost;
+  for (const storage::DamagedEntry& entry : damage().Lost(group, 0, kMostSearched))
+    lost.insert(entry.position.index);
   Steps<Search>({group})
       .Then([this, query](Search& search, const Next& next) {
         LoadPoint(context_, query, next.IntoIfFound(search.point));
@@ -66,6 +72,13 @@ void RecordRepair::RepairPartition(GroupId group, Callback<Status> done) {
       .Then([this](Search& search, const Next& next) {
         const bool is_there = search.point && search.point->partitions.contains(search.group);
         is_there ? RepairNext(search, next) : next();
+      })
+      .Then([this, group, lost = std::move(lost)](const Next& next) {
+        ShardReplicas& host = context_.replicas.HostOf(group);
+        host.shard().Post([&host, group, lost] {
+          if (Partition* partition = host.FindPartition(group)) partition->OnBucketSearched(lost);
+        });
+        next();
       })
       .Run(std::move(done));
 }
