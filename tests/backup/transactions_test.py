@@ -1,6 +1,7 @@
 """A restore keeps each transaction whole or not at all, also if one node's uploads are behind the others'."""
 
 import concurrent.futures
+import json
 import unittest
 
 from confluent_kafka import Consumer, TopicPartition
@@ -12,6 +13,7 @@ from tests.fixture.backups import PATIENCE, await_upload, tiered
 from tests.fixture.local_cluster import wait_until
 
 WRONG_BUCKET = "object_storage.url=s3://mistyped/logs"
+MARKER = "offsets"  # the name of a header that only markers have
 
 
 class Booker:
@@ -68,6 +70,36 @@ class TransactionsTest(BucketCase):
         self.assertEqual((plan["aborted_transactions"], plan["tears"]), (1, []))
         self.assertIn("aborts 1 committed transaction", " ".join(text.split()))
         return restored
+
+    def test_a_transaction_whose_abort_is_in_a_damaged_tail_is_not_committed_by_the_next_one(self):
+        source = self.start()
+        source.create("ledger")
+        producer = stock_clients.producer(source, {"transactional.id": "booker"})
+        producer.begin_transaction()
+        producer.produce("ledger", "aborted")
+        producer.flush(PATIENCE)
+        wait_until(lambda: self.holders("aborted"), PATIENCE, "a tail", 0.2)
+        producer.abort_transaction(PATIENCE)
+        wait_until(lambda: listed_offset(source, "ledger", raw_kafka.LATEST) == 2, PATIENCE, "the marker")
+        await_upload(source.json)
+        (with_marker,) = (key for key in self.holders(MARKER) if "/tails/" in key)
+        producer.begin_transaction()
+        producer.produce("ledger", "committed")
+        producer.commit_transaction(PATIENCE)
+        wait_until(lambda: consume(source, "ledger"), PATIENCE, "the marker")
+        await_upload(source.json)
+        source.kill(1)
+        self.bucket.flip_bit(with_marker, at=self.bucket.read(with_marker).index(MARKER.encode()))
+
+        restored = self.start()
+        (fault,) = json.loads(restored.attempt("bucket", "verify", "-o", "json").stdout)["faults"]
+        self.assertEqual((fault["topic"], fault["base_offset"]), ("ledger", 1))
+        restored.plan()
+        apply = ("cluster", "restore", "--apply", restored.plan_file, "--force")
+        wait_until(lambda: with_marker.rpartition("/")[2] in restored.attempt(*apply, seconds=1).stderr, PATIENCE,
+                   "the command to name the tail")
+        restored.apply("--force", "--skip-damaged")
+        self.assertEqual(consume(restored, "ledger"), ["committed"])
 
     def test_a_transaction_that_lacks_a_part_is_aborted_with_its_offset_and_is_then_booked_once(self):
         restored = self.lose_all_disks_after_a_booking_that_one_node_has_not_uploaded()

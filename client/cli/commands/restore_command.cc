@@ -1,5 +1,6 @@
 // jangada cluster restore: plans the restore of a bucket's backup into an empty cluster, and
 // applies the plan.
+#include <iostream>
 #include <memory>
 #include <string>
 
@@ -116,6 +117,10 @@ Status ApplyRestore(const Context& context, const RestoreOptions& options) {
     return Error{ErrorCode::kFailedPrecondition,
                  "the cluster is restored, but only reads the backup, as after a rehearsal; run "
                  "`jangada bucket take-over`"};
+  }
+  if (options.skip_damaged) {
+    std::cerr << "jangada: warning: where records were given up, transactions may be torn, "
+                 "whatever the plan says; the nodes' logs name their offsets\n";
   }
   json::Json document = json::Json::parse(RestorePlanJson(plan));
   document["rehearsal"] = is_rehearsal;

@@ -30,12 +30,13 @@ Status CheckChunk(const Bytes& object, const bucket::Extent& chunk, const std::s
   return {};
 }
 
-bool IsSoundTail(const Bytes& tail, const bucket::DatedKey& name, const std::string& key) {
-  bool is_sound = true;
-  const auto check = [&](const TailDirectory::PartitionNote& note, const Bytes& block) {
-    is_sound = is_sound && Crc32c(block.view()) == note.piece().crc();
+/// `damaged` gets the notes whose records are.
+bool IsSoundTail(const Bytes& tail, const bucket::DatedKey& name, const std::string& key,
+                 std::vector<TailDirectory::PartitionNote>* damaged) {
+  const auto check = [damaged](const TailDirectory::PartitionNote& note, const Bytes& block) {
+    if (Crc32c(block.view()) != note.piece().crc()) damaged->push_back(note);
   };
-  if (!VisitPieces(tail, name, key, check).ok() || !is_sound) return false;
+  if (!VisitPieces(tail, name, key, check).ok() || !damaged->empty()) return false;
   const Result<TailDirectory> directory =
       DecodeDirectory(tail.view().substr(0, static_cast<size_t>(name.head_bytes)), key);
   const BlockPlace commits = PlaceOf(directory.value(), nullptr, name, key);
@@ -89,20 +90,21 @@ BucketWalk::BucketWalk(const Context& context, Options options,
   if (options_.fault) AddFault(options_.fault->key, options_.fault->what, nullptr);
 }
 
-void BucketWalk::AddFault(const std::string& key, const std::string& what,
-                          const bucket::Extent* chunk) {
+v1::Verification::Fault* BucketWalk::AddFault(const std::string& key, const std::string& what,
+                                              const bucket::Extent* chunk) {
   bucket::NoteTrouble(bucket::DamagedObject(key, what));
   progress_->set_fault_count(progress_->fault_count() + 1);
-  if (progress_->faults_size() == kMaxFaults) return;
+  if (progress_->faults_size() == kMaxFaults) return nullptr;
   v1::Verification::Fault* fault = progress_->add_faults();
   fault->set_key(key);
   fault->set_what(what);
   const std::optional<bucket::ParsedChunkKey> name = bucket::ParseChunkKey(key);
-  if (chunk == nullptr || !name) return;
+  if (chunk == nullptr || !name) return fault;
   fault->set_topic(known_.at({name->topic, name->partition}).topic->name);
   fault->set_partition(name->partition);
   fault->set_base_offset(chunk->base_offset);
   fault->set_end_offset(chunk->end_offset);
+  return fault;
 }
 
 // ---- chunks ----
@@ -284,12 +286,29 @@ void BucketWalk::ReadTails(Callback<Status> done) {
     auto on_read = [this, key, name = tail.name,
                     was_read = std::move(was_read)](const Result<Bytes>& bytes) mutable {
       if (!bytes.ok() && bytes.error().code != ErrorCode::kNotFound) return was_read(bytes.error());
-      if (bytes.ok() && !IsSoundTail(*bytes, name, key)) AddFault(key, "is damaged", nullptr);
+      if (bytes.ok()) CheckTail(*bytes, name, key);
       was_read({});
     };
     context_.store().Get({.key = key}, context_.executor, std::move(on_read));
   };
   ForEach(context_.executor, point.tails.size(), kReadsAtOnce, read, std::move(done));
+}
+
+void BucketWalk::CheckTail(const Bytes& tail, const bucket::DatedKey& name,
+                           const std::string& key) {
+  std::vector<TailDirectory::PartitionNote> damaged;
+  if (IsSoundTail(tail, name, key, &damaged)) return;
+  if (damaged.empty()) AddFault(key, "is damaged", nullptr);
+  const ClusterMetadata& image = options_.newest->image;
+  for (const TailDirectory::PartitionNote& note : damaged) {
+    v1::Verification::Fault* fault = AddFault(key, "is damaged", nullptr);
+    const auto topic = image.FindTopicOfGroup(GroupId(note.group()));
+    if (fault == nullptr || topic == nullptr) continue;
+    fault->set_topic(topic->name);
+    fault->set_partition(image.FindGroup(GroupId(note.group()))->partition);
+    fault->set_base_offset(note.piece().base_offset());
+    fault->set_end_offset(note.piece().end_offset());
+  }
 }
 
 void BucketWalk::DeleteOld(Callback<Status> done) {

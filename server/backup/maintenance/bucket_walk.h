@@ -57,7 +57,9 @@ class BucketWalk {
   bool Reads(const std::string& key) const {
     return options_.reads_records || options_.suspects.contains(key);
   }
-  void AddFault(const std::string& key, const std::string& what, const bucket::Extent* chunk);
+  /// nullptr: it is counted, but the list is full.
+  v1::Verification::Fault* AddFault(const std::string& key, const std::string& what,
+                                    const bucket::Extent* chunk);
 
   /// Judges the chunks whose keys sort behind `after`, page by page.
   void WalkChunks(std::string after, Callback<Status> done);
@@ -71,6 +73,7 @@ class BucketWalk {
   void ReadChunk(const std::string& key, const bucket::Extent& chunk, Callback<Status> done);
   void CheckUnlisted(std::map<PartitionName, Known>::iterator from, Callback<Status> done);
   void ReadTails(Callback<Status> done);
+  void CheckTail(const Bytes& tail, const bucket::DatedKey& name, const std::string& key);
   void DeleteOld(Callback<Status> done);
   /// Deletes the keys of a folder that sort between the two; an empty one is no bound.
   void DeleteAll(const std::string& folder, const std::string& after, const std::string& before,

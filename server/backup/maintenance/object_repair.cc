@@ -22,7 +22,7 @@ v1::bucket::RepairRequest RequestOf(const v1::Verification& check) {
   for (const v1::Verification::Fault& fault : check.faults()) {
     if (fault.key().find("/tails/") != std::string::npos) request.set_tails(true);
     if (fault.key().find("/images/") != std::string::npos) request.set_images(true);
-    if (fault.topic().empty()) continue;
+    if (fault.topic().empty() || !bucket::ParseChunkKey(fault.key())) continue;
     v1::bucket::RepairRequest::Chunk* chunk = request.add_chunks();
     chunk->set_key(fault.key());
     chunk->set_base_offset(fault.base_offset());

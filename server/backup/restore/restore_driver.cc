@@ -8,6 +8,7 @@
 #include "base/troubles.h"
 #include "server/backup/restore/offset_restore.h"
 #include "server/bucket/block.h"
+#include "server/bucket/envelope.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -37,6 +38,7 @@ void RestoreDriver::Poll() {
     point_.reset();
     restored_coordinators_.clear();
     problem_.clear();
+    troubles::End(kStalled);
   }
   if (!is_restoring || context_.executor.NowUs() < pause_until_us_) return;
   restore_ = restore;
@@ -185,7 +187,13 @@ void RestoreDriver::Finish(const std::map<GroupId, raft::Term>& partitions, Call
         },
         [this, all, id = group](const Status& finished) {
           in_pass_.erase(id);
-          if (!finished.ok()) OnFailed(finished.error());
+          if (const auto tail = damaged_tails_.extract(id);
+              tail && !finished.ok() && finished.error().code == ErrorCode::kDataCorrupt) {
+            OnFailed(bucket::DamagedObject(
+                tail.mapped(), "has damaged records, which `jangada bucket verify` lists"));
+          } else if (!finished.ok()) {
+            OnFailed(finished.error());
+          }
           all->Done();
         });
   }
@@ -245,6 +253,7 @@ void RestoreDriver::Replay(const bucket::DatedKey& name, const Bytes& tail) {
         auto batches = bucket::DecodeBlock(block, note.piece().crc());
         if (batches) return void(pieces.emplace_back(group, *std::move(batches)));
         log::Warn("a tail has damaged records key={} group={}", key, group.value());
+        damaged_tails_.emplace(group, key);
       });
   if (!read.ok()) log::Warn("a tail cannot be replayed reason=\"{}\"", read.error().message);
   const auto all =

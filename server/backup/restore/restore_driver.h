@@ -71,6 +71,7 @@ class RestoreDriver {
   std::optional<Prefetcher> prefetcher_;
   std::deque<bucket::DatedKey> tails_;
   std::map<GroupId, raft::Term> in_pass_;
+  std::map<GroupId, std::string> damaged_tails_;  // the key of the first, for each partition
 };
 
 }  // namespace jangada::server::backup

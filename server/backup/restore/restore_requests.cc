@@ -201,11 +201,15 @@ void ClaimForRestore(const Context& context, const v1::ApplyRestoreRequest& requ
       .Run(std::move(done));
 }
 
+/// A new cluster raises its level a moment after it has become ready, so clients try again.
+Status CheckLevelOfEmptyCluster(uint32_t needed, uint32_t present) {
+  if (present >= needed) return {};
+  return Error{ErrorCode::kUnavailable, NeedsFeatureLevel(needed, present).message};
+}
+
 Status CheckClusterMayRestore(const ClusterMetadata& metadata) {
-  if (metadata.feature_level < kBucketFeatureLevel) {
-    return NeedsFeatureLevel(kBucketFeatureLevel, metadata.feature_level);
-  }
-  return CheckMayRestore(metadata);
+  TRY(CheckMayRestore(metadata));
+  return CheckLevelOfEmptyCluster(kBucketFeatureLevel, metadata.feature_level);
 }
 
 /// Completes `change` with what the restore point says, if that is still what the plan counted on.
@@ -213,9 +217,7 @@ Status AddPoint(const RestorePoint& point, const v1::ApplyRestoreRequest& reques
                 uint32_t feature_level, BackupChange* change) {
   const bool has_stamps =
       point.image.feature_level >= kStampsFeatureLevel || point.transactions.are_used();
-  if (has_stamps && feature_level < kStampsFeatureLevel) {
-    return NeedsFeatureLevel(kStampsFeatureLevel, feature_level);
-  }
+  if (has_stamps) TRY(CheckLevelOfEmptyCluster(kStampsFeatureLevel, feature_level));
   // A sweep has taken a part of it.
   if (point.complete_ms < request.plan().complete_ms() ||
       (request.plan().goes_back() && !point.reaches_floor)) {

@@ -232,12 +232,26 @@ void Restorer::Replay(std::shared_ptr<const PartitionBackup> backup,
   const int64_t start = backup_->chunks.index().end_offset;
   for (const raft::Entry& batch : batches) {
     if (bucket::EndOf(batch) <= start || bucket::EndOf(batch) > backup_->end_offset) continue;
-    if (batch.base_offset > std::max(start, queued_to_) && !restore().skips_damaged) break;
+    if (batch.base_offset > std::max(start, queued_to_) && !SkipTo(batch.base_offset)) break;
     QueueBatch(AbortedIfDropped(batch));
   }
   Steps()
       .Then(std::bind_front(&Restorer::AppendQueued, this))
       .Run(std::bind_front(&Restorer::End, this));
+}
+
+/// The hole may have held the end of any transaction that is open, and its producer's next marker
+/// would then decide for it. So their aborts take the hole's first offsets.
+bool Restorer::SkipTo(int64_t offset) {
+  if (!restore().skips_damaged || !queued_.empty()) return false;
+  const int64_t from = std::max(queued_to_, backup_->chunks.index().end_offset);
+  const std::vector<raft::Entry> aborts = AbortsOfOpenTransactions();
+  if (std::ssize(aborts) > offset - queued_to_) return false;
+  log::Warn("the restore gives up damaged records topic={} partition={} from={} to={}",
+            core_.where().topic, core_.where().partition, from, offset);
+  queued_.assign(aborts.begin(), aborts.end());
+  queued_to_ += std::ssize(aborts);
+  return true;
 }
 
 raft::Entry Restorer::AbortedIfDropped(raft::Entry batch) const {
@@ -274,22 +288,24 @@ void Restorer::Finish(std::shared_ptr<const PartitionBackup> backup, Callback<St
       .Run([this](const Status& status) { status.ok() ? ProposeEnd() : End(status); });
 }
 
+std::vector<raft::Entry> Restorer::AbortsOfOpenTransactions() const {
+  std::vector<raft::Entry> aborts;
+  OpenTransactions open = core_.state().transactions();
+  while (const OpenTransaction* oldest = open.Oldest()) {
+    storage::Marker abort{.producer_id = oldest->begun.producer.producer_id,
+                          .epoch = oldest->begun.producer.epoch,
+                          .timestamp_ms = core_.context().DateMs(),
+                          .first_offset = oldest->first_offset};
+    open.End(abort.producer_id);
+    abort.stable_offset = open.StableOffset(replica_.next_offset() + std::ssize(aborts) + 1);
+    aborts.push_back({.record_count = 1, .payload = storage::EncodeMarker(abort)});
+  }
+  return aborts;
+}
+
 void Restorer::AbortOpenTransactions(const Next& next) {
-  const OpenTransactions& transactions = core_.state().transactions();
-  const OpenTransaction* open = transactions.Oldest();
-  if (open == nullptr) return next();
-  OpenTransactions others = transactions;
-  others.End(open->begun.producer.producer_id);
-  const storage::Marker abort{.producer_id = open->begun.producer.producer_id,
-                              .epoch = open->begun.producer.epoch,
-                              .timestamp_ms = core_.context().DateMs(),
-                              .first_offset = open->first_offset,
-                              .stable_offset = others.StableOffset(replica_.next_offset() + 1)};
-  queued_.push_back({.record_count = 1, .payload = storage::EncodeMarker(abort)});
-  Steps()
-      .Then(std::bind_front(&Restorer::AppendQueued, this))
-      .Then(std::bind_front(&Restorer::AbortOpenTransactions, this))
-      .Run(next);
+  std::ranges::copy(AbortsOfOpenTransactions(), std::back_inserter(queued_));
+  AppendQueued(next);
 }
 
 /// The chunks may hold records that compaction had removed.

@@ -76,7 +76,11 @@ class Restorer {
   void QueueChunk(const Result<std::vector<raft::Entry>>& batches, int64_t end_offset,
                   const Next& next);
   void SkipChunk(const Next& next);
+  /// Gives up the records of damaged tails before that offset. False: the log must end here.
+  bool SkipTo(int64_t offset);
   raft::Entry AbortedIfDropped(raft::Entry batch) const;
+  /// As the log's next entries.
+  std::vector<raft::Entry> AbortsOfOpenTransactions() const;
   void AbortOpenTransactions(const Next& next);
   void RepeatCleaning(const Next& next);
   void ProposeEnd();
