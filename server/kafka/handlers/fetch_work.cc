@@ -172,7 +172,9 @@ void FetchWork::AfterReading() {
   bool wait = false;
   {
     const std::lock_guard lock(mutex_);
-    if (OwesDownloadOnly()) min_bytes_ = std::max<size_t>(min_bytes_, 1);
+    // The answer must not be empty only because a download has not ended.
+    if (std::ranges::any_of(parts_, &Part::is_downloading))
+      min_bytes_ = std::max<size_t>(min_bytes_, 1);
     wait = !urgent_ && bytes_ < min_bytes_ && left_us > 0;
     share_.ShrinkTo(bytes_);
   }
@@ -239,15 +241,10 @@ void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result
 
 // ---- the answer ----
 
-/// Whether the answer would be empty only because a download has not ended. REQUIRES: the lock.
-bool FetchWork::OwesDownloadOnly() const {
-  return !urgent_ && bytes_ == 0 && std::ranges::any_of(parts_, &Part::is_downloading);
-}
-
 void FetchWork::Finish() {
   const std::lock_guard lock(mutex_);
   // Some clients take an empty answer before the end for a gap, and skip records.
-  if (OwesDownloadOnly()) {
+  if (bytes_ == 0) {
     for (const Part& part : parts_) {
       if (part.is_downloading) Fail(part, Code::kNotLeaderOrFollower);
     }
@@ -275,6 +272,9 @@ void FetchWork::Finish() {
   NameLeaders();
   // As Kafka does when it throttles: a partition that is left out cannot be taken for a gap.
   if (response_.throttle_time_ms > 0 && bytes == 0 && !urgent_) response_.topics.clear();
+  // Most clients do not heed the pause, and would ask again at once.
+  if (response_.throttle_time_ms > 0 && call_.shared().options.throttle != nullptr)
+    call_.connection().Mute(int64_t{kNoRoomPauseMs} * 1000);
   share_.ShrinkTo(bytes);
   call_.Answer(response_, std::move(share_));
   // Waits that were given up keep this object a little longer: not what it holds.

@@ -58,7 +58,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void OnWaited(uint64_t wait, size_t index, Result<FetchResult> result);
 
   void Finish();
-  bool OwesDownloadOnly() const;
+
   void NameLeaders();
 
   Call<FetchRequest> call_;

@@ -212,5 +212,19 @@ TEST_F(KafkaQuotas, AReaderInDebtIsMutedButNotForLong) {
   EXPECT_EQ(testing::CorrelationIdOf(reader.Receive()), 2);
 }
 
+TEST_F(KafkaQuotas, AReaderWhoseAddressHoldsTheWholeBudgetIsMutedForItsPause) {
+  Produce(ProduceBytes(4000));
+  Start();
+  AnswerBudget::Share own = dispatcher_.shared().fetch_bytes.ShareOf("127.0.0.1");
+  own.GrowTo(kMaxKafkaFetchBytesInFlight);
+  testing::Client reader(port());
+  ASSERT_TRUE(reader.Send(testing::EncodeRequest(FetchAll(), 11)));
+  reader.Receive();
+  ASSERT_TRUE(reader.Send(Versions(2)));
+  EXPECT_TRUE(reader.IsQuiet(std::chrono::milliseconds(100)));
+  now_us_ += 100'000;
+  EXPECT_EQ(testing::CorrelationIdOf(reader.Receive()), 2);
+}
+
 }  // namespace
 }  // namespace jangada::server::kafka
