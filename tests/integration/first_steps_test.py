@@ -71,6 +71,7 @@ class FirstStepsTest(unittest.TestCase):
     def test_an_unknown_option_gets_a_hint(self) -> None:
         for line, hint in {"topic create t --replication-factor 3": "did you mean '--replicas'?",
                            "topic create t -c a=b": "did you mean '--set'?",
+                           "produce t -K:": "did you mean '--key-separator'?",
                            "consume t -c 1": "did you mean '--count'?",
                            "--bootstrap-server=host:1 status": "did you mean '--bootstrap'?",
                            "consume --topic t": "give TOPIC without an option",

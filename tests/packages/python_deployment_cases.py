@@ -216,6 +216,11 @@ class DeploymentTest(ClusterCase):
         self.run_program("import gevent.monkey\ngevent.monkey.patch_all()\n" + HEAD + GREENLETS)
         self.assertEqual(self.likes(), 31)
 
+    def test_a_child_of_a_parent_with_greenlets_can_exit(self) -> None:
+        fork = "import os\nif os.fork():\n    assert os.wait()[1] == 0\nclient.produce(TOPIC, '+1')\n"
+        self.run_program("import gevent.monkey\ngevent.monkey.patch_all()\n" + HEAD + WRITES_AT_START + fork)
+        self.assertEqual(self.likes(), 2)
+
     def test_celerys_pools(self) -> None:
         for number, pool in enumerate(("prefork", "threads", "gevent"), 1):
             self.start(HEAD + WRITES_AT_START + CELERY, "-m", "celery", "--app", "app", "--quiet", "worker", "--pool",

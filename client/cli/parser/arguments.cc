@@ -218,7 +218,9 @@ std::string OptionMeantBy(const std::string& name, const std::vector<Option>& op
   names.reserve(options.size());
   for (const Option& option : options) names.push_back(LongName(option));
   for (const auto& [theirs, ours] : kOptionsOfOtherTools) {
-    if (theirs == name && std::ranges::count(names, ours) > 0) return std::string(ours);
+    // A letter may have its value attached, as in -K:.
+    const bool is_theirs = theirs.size() == 2 ? name.starts_with(theirs) : name == theirs;
+    if (is_theirs && std::ranges::count(names, ours) > 0) return std::string(ours);
   }
   const bool is_letter = name.size() == 2;  // all are as near to each other
   return is_letter ? "" : ClosestTo(name, names);

@@ -16,8 +16,7 @@ import weakref
 from collections.abc import Callable
 from typing import Protocol
 
-import grpc
-
+from . import _green_threads
 from ._errors import JangadaError
 from ._waiting import BLOCKING, Deadline, Signal, run
 
@@ -93,7 +92,7 @@ class Process:
         self.open_streams: set[object] = set()  # gRPC works for them also while no thread reads them
         self._forking = threading.RLock()
         self._was_idle: bool | None = None  # None: it is not paused
-        self._keeper: grpc.Channel | None = None
+        self._keeper: object = None
         self._lock = threading.RLock()  # guards the sets
         self._connections: weakref.WeakSet[Connected] = weakref.WeakSet()
         self._clients: weakref.WeakSet[Inherited] = weakref.WeakSet()
@@ -104,7 +103,7 @@ class Process:
             self._connections.add(connection)
             if self._keeper is None:
                 # With its last channel gRPC shuts down in the background, under a lock that a child would inherit.
-                self._keeper = grpc.insecure_channel("127.0.0.1:1")  # it makes no call, so it never connects
+                self._keeper = _green_threads.make_keeper()
 
     def add_client(self, client: Inherited) -> None:
         with self._lock:
@@ -144,6 +143,7 @@ class Process:
             were_out = self.calls.empties_within(0) and self.streams.empties_within(0)
             self._reset_connections()
             self._was_idle = self.calls.empties_within(0.05) and self.streams.empties_within(0.05) and were_out
+        _green_threads.let_threads_leave_grpc(FINISH_SECONDS)
 
     def resume(self) -> None:
         self._was_idle = None

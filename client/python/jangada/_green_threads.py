@@ -3,6 +3,9 @@
 import functools
 import importlib
 import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import grpc
 
 from ._errors import JangadaError
 
@@ -42,3 +45,17 @@ def prepare_grpc() -> None:
         raise JangadaError("gevent has patched the threads after jangada was imported; call gevent.monkey.patch_all() "
                            "before that import, or start gunicorn without --preload", "UNSUPPORTED")
     _make_grpc_cooperate()
+
+
+def make_keeper() -> object:
+    """An object that keeps gRPC from shutting down, and never connects or listens."""
+    # Under gevent a thread waits within gRPC while any channel is open. A child that inherits this wait cannot exit.
+    return grpc.server(ThreadPoolExecutor(1)) if _has_gevent_threads() else grpc.insecure_channel("127.0.0.1:1")
+
+
+def let_threads_leave_grpc(seconds: float) -> None:
+    """Call it once all channels are closed."""
+    if _make_grpc_cooperate.cache_info().currsize:
+        gevent = importlib.import_module("gevent")
+        with gevent.Timeout(seconds, False):
+            gevent.get_hub().threadpool.join()

@@ -6,7 +6,7 @@ import os
 import sys
 import time
 
-from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
+from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition, __version__
 from kafka.admin import ConfigResource, ConfigResourceType, NewTopic
 from kafka.consumer.subscription_state import ConsumerRebalanceListener
 from kafka.errors import TopicAlreadyExistsError
@@ -233,13 +233,19 @@ class Tell(ConsumerRebalanceListener):
         print("assigned", len(assigned), flush=True)
 
 
+def is_marker(record):
+    """Version 2.0.3 passes the markers of transactions on as if they were records."""
+    return len(record.key or b"") == 4 and record.key.startswith(bytes(3)) and len(record.value) == 6
+
+
 def member():
     reader = consumer(TOPIC + "-group", session_timeout_ms=6000, heartbeat_interval_ms=500, **READ_COMMITTED)
     reader.subscribe([TOPIC], listener=Tell())
     while True:
         for batch in reader.poll(500).values():
             for record in batch:
-                print("got", record.value.decode(), flush=True)
+                if not (__version__.startswith("2.0.") and is_marker(record)):
+                    print("got", record.value.decode(), flush=True)
             reader.commit()
 
 
