@@ -266,6 +266,25 @@ class RestoreTest(BucketCase):
         restored.apply("--force", "--skip-damaged")
         self.assertEqual(consume(restored, "orders"), ["first value"])
 
+    def test_a_tail_holds_what_has_changed_of_a_queue_and_a_restore_has_all_of_it(self):
+        source = self.start()
+        source.create("jobs")
+        dates = ({"name": "jangada-deliver-at", "value": str(2**44 + n * n)} for n in range(5000))
+        produce(source, "jobs", [json.dumps({"value": "later", "headers": [date]}) for date in dates], "--json")
+        for job in ("first job", "second job", "third job"):
+            before = set(self.bucket.objects())
+            produce(source, "jobs", [job])
+            self.assertEqual(consume(source, "jobs", "--queue", "workers", "--count", 1), [job])
+            await_upload(source.json, positions=True)
+        self.assertLess(max(len(self.bucket.read(key)) for key in set(self.bucket.objects()) - before), 3000)
+        source.stop()
+
+        restored = self.start()
+        restored.plan()
+        restored.apply("--force")
+        queue = restored.json("queue", "describe", "workers")
+        self.assertEqual((queue["delayed"], queue["accepted_total"], queue["waiting"]), (5000, 3, 0))
+
     def test_the_greatest_timestamp_is_found_though_a_greater_one_was_trimmed_from_its_chunk(self):
         source = self.start(*QUICK_CHUNKS)
         source.create("events", "retention.ms=-1")

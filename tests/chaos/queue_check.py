@@ -10,7 +10,7 @@
     got JOB SECOND          a worker has got it
     served PARTITION 0 SECOND   a second queue of the topic, whose worker accepts all at once, has got a job from there
     skipped 0 OFFSET        a topic was created again, and its queue finished this job without a worker seeing it
-        remade 0 0              all jobs of such a topic were seen
+    remade 0 0              all jobs of such a topic were seen
     finished
 
 Workers always have room. So a job that is ready must come within LONGEST_WAIT of the seconds in which its partition
@@ -85,5 +85,6 @@ def judge(history: pathlib.Path) -> tuple[bool, str]:
         return False, f"{len(found)} anomalies: " + ", ".join(f"{what} {job}" for what, job in found[:10])
     counts = collections.Counter(line.partition(" ")[0] for line in lines)
     longest = max([0, *(seconds for _, seconds in waits(parse(lines)))])
-    return True, (f"{counts['stored']} jobs, {counts['accepted']} answered acceptances, {counts['letter']} dead letters, "
-                  f"{counts['remade']} topics created again; the longest wait took {longest} s")
+    return True, (f"{counts['stored']} jobs, {counts['accepted']} answered acceptances, "
+                  f"{counts['letter']} dead letters, {counts['remade']} topics created again; "
+                  f"the longest wait took {longest} s")

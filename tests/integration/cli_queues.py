@@ -119,6 +119,23 @@ class QueueCommandsTest(CliTest):
         left = self.described(jobs)
         self.assertEqual((left["accepted_total"], left["dead"], left["workers"]), (1, 3, []))
 
+    def test_dead_records_are_listed_with_their_reasons_and_chosen_ones_are_redriven_or_discarded(self):
+        jobs = self.topic(records=12)
+        self.assertEqual(self.cli.run("queue", "work", jobs, jobs, "--count", "12", "--exec", "exit 65").code, 0)
+        wait_until(lambda: "queue_jobs_dying" in self.cli.run("status", "-o", "json").out, PATIENCE, "a notice", 0.2)
+        table, listed = self.both("queue dead", jobs)
+        self.assertRegex(table, rf"{jobs} +0 +11 .*record 11 +its command exited with 65\n")
+        self.assertEqual((listed["records"][3]["value"], listed["has_more"]), ("record 3", False))
+        self.assertTrue(self.json("queue dead", jobs, "--count", "2")[0]["has_more"])
+        self.refused(2, "either --offsets or --all", "queue", "discard", jobs)
+        self.refused(2, "ranges such as 7,10-12", "queue", "redrive", jobs, "--offsets", "5-3")
+        self.assertEqual(self.json("queue discard", jobs, "--offsets", "0-7,9")[0]["partitions"][0]["discarded"], 9)
+        self.assertEqual(self.json("queue redrive", jobs, "--offsets", "1,10")[0]["partitions"][0]["redriven"], 1)
+        self.assertEqual([one["offset"] for one in self.json("queue dead", jobs)[0]["records"]], [8, 11])
+        self.assertEqual(self.work(jobs), ["record 10"])
+        self.assertRegex(self.table("queue discard", jobs, "--all"), rf"{jobs} +0 +2 +0\n")
+        self.table("queue delete", jobs)
+
     def test_work_runs_commands_at_once_and_lets_them_finish_after_a_signal(self):
         jobs, folder = self.topic(records=5), pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         script = f"cd {folder}; touch $JANGADA_JOB_OFFSET; while [ -e 0 ]; do sleep 0.05; done"

@@ -89,7 +89,7 @@ RAFT_BANNED_HEADERS = {
 BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/bucket/", "server/partition/", "server/controller/", "server/groups/",
                    "server/transactions/", "storage/"]
 # The places where threads meet.
-CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
+CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc", "server/partition/queues/run_budget.h",
                 "base/exit_guard", "storage/data_folder", "base/post_window", "base/turn_clock", "base/workers",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
@@ -106,7 +106,9 @@ POSITIONAL = ["server/broker/partition_calls.cc", "server/broker/transaction_rou
 BANS = [
     (r"\bfields::(Encode|Decode)\b", "a Protobuf message, which can gain fields", OURS, POSITIONAL),
     (r"\.Trailing\(", "a Protobuf message, which can gain fields", OURS,
-     ["server/controller/requests.h", "server/replication/repair_messages.h"]),
+     # Released formats, which gain a last field only with a feature level.
+     ["server/controller/requests.h", "server/replication/repair_messages.h", "server/cluster/queue_set.h",
+      "server/partition/queues/commands.h", "server/partition/queues/queue_states.cc"]),
     (r"\bstd::(recursive_|shared_|timed_)?mutex\b", "a post to the shard that owns the state",
      BELOW_LISTENERS, CROSS_THREAD),
     (r"\bnew\s+[A-Za-z_:<]", "std::make_unique", OURS, ["include/jangada/callback.h", "server/grpc/", "server/peer/", "client/"]),

@@ -1,5 +1,6 @@
 """Queues through confluent-kafka's share consumer, on three nodes with TLS and ACLs."""
 
+import re
 import time
 import unittest
 
@@ -121,6 +122,45 @@ class ShareGroupsTest(unittest.TestCase):
         self.cluster.run("topic", "create", "his", "--timeout", "50")
         with self.assertRaisesRegex(KafkaException, "TOPIC_AUTHORIZATION_FAILED"):
             self.configure("hers", {LETTERS: "his"}, alice)
+
+    def writer_of_letters(self, name):
+        """A user who has named the topic of dead letters of that queue."""
+        self.prepare(name)
+        self.cluster.run("topic", "create", f"{name}-letters", "--timeout", "50")
+        user = self.cluster.user(name)
+        self.cluster.allow(user, "--operation", "alter-configs", "--group", name)
+        self.cluster.allow(user, "--operation", "write", "--topic", f"{name}-letters")
+        self.configure(name, {LETTERS: f"{name}-letters", "errors.deadletterqueue.copy.record.enable": "true"}, user)
+        return user
+
+    def reject(self, worker, name, values):
+        self.produce(name, values)
+        self.work(worker, lambda seen: len(seen) == len(values), lambda _: AcknowledgeType.REJECT)
+
+    def await_queue(self, name, text):
+        wait_until(lambda: re.search(text, self.cluster.run("queue", "describe", name, "-o", "json")),
+                   PATIENCE, text, 0.1)
+
+    def test_dead_letters_wait_while_the_user_who_named_their_topic_may_not_write_it(self):
+        user = self.writer_of_letters("denied")
+        self.cluster.run("acl", "deny", user.principal, "--operation", "write", "--topic", "denied-letters")
+        wait_until(lambda: len({self.cluster.run("acl", "list", node=node) for node in self.cluster.members}) == 1,
+                   PATIENCE, "all nodes to know the deny")
+        self.reject(self.worker("denied"), "denied", [1])
+        self.await_queue("denied", "User:denied, who named topic 'denied-letters' for them, may not write")
+        self.assertIn("queue_letters_waiting", self.cluster.run("status", "-o", "json", check=False))
+        self.configure("denied", {LETTERS: "denied-letters"})
+        self.await_queue("denied", '"dead": ?1')
+
+    def test_dead_letters_count_for_the_quota_of_the_user_who_named_their_topic(self):
+        user, worker = self.writer_of_letters("wordy"), self.worker("wordy")
+        self.cluster.run("quota", "set", "--for-user", user.name, "--produce", "1KB")
+        wait_until(lambda: len({self.cluster.run("quota", "list", node=node) for node in self.cluster.members}) == 1,
+                   PATIENCE, "all nodes to know the quota")
+        self.reject(worker, "wordy", ["x" * 200_000])
+        self.await_queue("wordy", '"dead": ?1')
+        self.reject(worker, "wordy", [2])
+        self.await_queue("wordy", "User:wordy, .* is over its produce quota")
 
     def test_a_fetch_that_waits_delivers_nothing_after_a_deny(self):
         self.prepare("revoked")

@@ -2,6 +2,7 @@
 
 import queue
 import unittest
+from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
 
@@ -44,12 +45,14 @@ class WorkersCase(unittest.TestCase):
         self.assertEqual((job.value, job.delivery_count), (value, delivery_count))
         return job
 
-    def subscribe(self, max_in_flight: int = 1) -> Any:
+    def subscribe(self, max_in_flight: int = 1, worker_id: str = "", settlements: Sequence[Any] = ()) -> Any:
         """The responses of node 1 to a worker of generated code, with gRPC's default limits."""
         channel = self.enterContext(grpc.insecure_channel(self.cluster.address(1), [("grpc.enable_http_proxy", 0)]))
         requests: queue.SimpleQueue[queue_pb2.ReceiveRequest | None] = queue.SimpleQueue()
         requests.put(queue_pb2.ReceiveRequest(subscribe=queue_pb2.ReceiveRequest.Subscribe(
-            queue=self.name, topics=[self.name], max_in_flight=max_in_flight)))
+            queue=self.name, topics=[self.name], max_in_flight=max_in_flight, worker_id=worker_id)))
+        if settlements:
+            requests.put(queue_pb2.ReceiveRequest(settlements=settlements))
         self.addCleanup(requests.put, None)
         return queue_pb2_grpc.QueueStub(channel).Receive(iter(requests.get, None), timeout=2 * PATIENCE)
 
@@ -135,6 +138,32 @@ class OneNodeTest(WorkersCase):
         self.assertTrue(old.lost)
         self.take(worker, b"same offset").ack().result(PATIENCE)
 
+    def test_a_new_stream_of_a_worker_accepts_no_job_of_a_topic_that_was_created_again(self) -> None:
+        self.create()
+        self.write("old")
+        (old,) = self.next_deliveries(self.subscribe(worker_id="same"))
+        self.client.delete_topic(self.name)
+        self.client.create_topic(self.name)
+        self.write("new")
+        (new,) = self.next_deliveries(self.subscribe(worker_id="same"))
+        self.assertEqual((new.record.value, new.record.offset), (b"new", old.record.offset))
+        late = queue_pb2.Settlement(topic=self.name, offset=0, outcome="ACCEPT", delivery_id=old.delivery_id)
+        answer = next(one.settled[0] for one in self.subscribe(worker_id="same", settlements=[late]) if one.settled)
+        self.assertIn("another topic has its name", answer.error.message)
+        self.assertEqual(self.client.describe_queue(self.name).in_flight, 1)
+
+    def test_a_job_is_postponed_without_a_delivery_and_its_letter_says_why_it_died(self) -> None:
+        self.client.create_topic(letters := f"{self.name}-letters")
+        self.create({"share.delivery.count.limit": 1})
+        self.cluster.run("queue", "alter", self.name, "--dead-letters", letters)
+        self.write("job")
+        worker = self.worker()
+        self.take(worker, b"job").postpone(0.2).result(PATIENCE)
+        self.take(worker, b"job").retry(reason=ValueError("no \udcff such " + "é" * 5000 + " user")).result(PATIENCE)
+        message = dict(next(self.client.consume(letters, follow=True)).headers)["__dlq.errors.message"] or b""
+        self.assertRegex(message.decode(), r"Reason: ValueError\('no .* such é+")
+        self.assertLess(len(message), 600)
+
     def test_a_new_queue_backs_off_and_heeds_dates_unless_it_was_told_otherwise(self) -> None:
         self.client.create_topic(self.name)
         self.client.produce(self.name, "tomorrow", headers=jangada.deliver_at(timedelta(days=1)))
@@ -174,6 +203,20 @@ class ThreeNodesTest(WorkersCase):
         wait_until(lambda: open_calls() == 1, PATIENCE, "a single call that waits for records", 0.1)
         self.write(*map(str, range(workers)))
         self.assertCountEqual([self.next_deliveries(stream)[0].record.offset for stream in streams], range(workers))
+
+    def test_running_jobs_stay_with_their_worker_while_each_node_is_restarted(self) -> None:
+        self.create(partitions=3)
+        for partition in range(3):
+            self.client.produce(self.name, "running", partition=partition)
+        worker = self.worker(max_in_flight=6)
+        jobs = [self.take(worker, b"running") for _ in range(3)]
+        for node in self.cluster.members:
+            self.cluster.restart(node)
+            self.cluster.run("wait", "--caught-up", "--timeout", str(PATIENCE), timeout=PATIENCE + 5)
+        self.assertEqual([job.lost for job in jobs], [False] * 3)
+        for job in jobs:
+            job.ack().result(PATIENCE)
+        self.assertIsNone(worker.poll(0.5))
 
     def test_a_queue_is_not_deleted_under_a_worker_that_its_new_coordinator_has_not_heard(self) -> None:
         self.create({HEARTBEAT: 2000})

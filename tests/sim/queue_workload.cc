@@ -142,8 +142,8 @@ void QueueWorkload::AwaitRemadeJobs() {
   if (cluster_.Metadata()->FindTopic(remade_.where().topic) == nullptr) return Judge();
   why_not_ended_ = "a job of the topic that was created again has reached no worker";
   Read(remade_.where(), -1, &remade_jobs_, [this] {
-    const auto was_delivered = [this](const auto& job) { return remade_.WasDelivered(job); };
-    if (std::ranges::all_of(remade_jobs_, was_delivered)) return Judge();
+    const auto waits = [this](const auto& record) { return remade_.IsUndeliveredJob(record); };
+    if (std::ranges::none_of(remade_jobs_, waits)) return Judge();
     context_.world.After(kQueueLookAgainUs, [this] { AwaitRemadeJobs(); });
   });
 }

@@ -78,6 +78,7 @@ void RemadeJobs::Write() {
   for (int64_t i = 0; i < kRemadeJobs; ++i) {
     storage::Record job{.timestamp_ms = context_.NowMs()};
     job.value = std::to_string(context_.recorder.NewValue());
+    sent_.insert(*job.value);
     builder.Add(job);
   }
   const server::ProduceRequest request{.where = where_,

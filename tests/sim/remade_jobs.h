@@ -24,8 +24,10 @@ class RemadeJobs {
   /// It only asks for jobs from now on.
   void Finish() { is_finished_ = true; }
   const server::TopicPartition& where() const { return where_; }
-  bool WasDelivered(const storage::Record& job) const {
-    return delivered_.contains(job.value.value_or(""));
+  /// Transactions write to the topic too; their records and markers are no jobs.
+  bool IsUndeliveredJob(const storage::Record& record) const {
+    const std::string value = record.value.value_or("");
+    return sent_.contains(value) && !delivered_.contains(value);
   }
 
  private:
@@ -44,7 +46,8 @@ class RemadeJobs {
   Random random_;
   Routes routes_;
   const server::TopicPartition where_;
-  std::set<std::string> delivered_;  // values
+  std::set<std::string> sent_;  // values
+  std::set<std::string> delivered_;
   // Of the present topic.
   Uuid topic_id_;
   bool has_written_ = false;

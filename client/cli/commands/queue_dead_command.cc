@@ -88,8 +88,8 @@ Command QueueDeadRow() {
           .about = "List a queue's dead records, and why they died",
           .more =
               "It needs no topic for dead letters. REASON is what the worker gave when it rejected "
-              "the record, or "
-              "retried its last delivery. The table shortens long keys and values; the JSON has "
+              "the record, or retried its last delivery. The table shortens long keys and values; "
+              "the JSON has "
               "them whole.",
           .arguments = {QueueArgument(&options->queue), OrderTopicsArgument(&options->topics)},
           .options = {PartitionOption(&options->partitions),

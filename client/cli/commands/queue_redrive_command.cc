@@ -66,12 +66,10 @@ void WarnOfStillDead(const QueueOutcomes& outcomes) {
 
 Status PrintRedriven(const Context& context, const QueueOutcomes& outcomes) {
   Table table({"TOPIC", "PARTITION", "REDRIVEN", "STILL-DEAD", "GONE", "GONE-OFFSETS"});
-
   int64_t gone = 0;
   for (const v1::QueueOutcome& one : outcomes.done) {
     table.Add({one.topic(), one.partition(), one.redriven(), one.still_dead(), one.gone(),
                GoneOffsets(one)});
-
     gone += one.gone();
   }
   TRY(context.output.Print(table.ToString(context.output.color)));
@@ -187,8 +185,8 @@ Command QueueRedriveRow() {
       .more =
           "They come under their own offsets, and only to this queue. It needs no topic for "
           "dead letters, and workers may run. STILL-DEAD: it stopped before them, and says why. "
-          "GONE:  "
-          "dead records that were deleted from the topic, or forgotten, since the last redrive; "
+          "GONE: dead records that were deleted from the topic, or forgotten, since the last "
+          "redrive; "
           "GONE-OFFSETS names the last of them.",
       .arguments = {QueueArgument(&options->queue), OrderTopicsArgument(&options->topics)},
       .options = {PartitionOption(&options->partitions), DeadOffsetsOption(&options->offsets)},

@@ -94,7 +94,8 @@ std::vector<std::string> WhatIsMissing(const ClusterView& cluster,
   if (cluster.controller == 0) missing.push_back("the controller has no leader");
   for (const NodeView& node : cluster.nodes) {
     const std::string name = "node " + std::to_string(node.id);
-    // A new node is live as soon as it has connected, but takes replicas only once it has registered.
+    // A new node is live as soon as it has connected, but takes replicas only once it has
+    // registered.
     if (node.grpc_address.empty()) {
       missing.push_back(name + " has not started yet");
     } else if (!node.live) {

@@ -88,10 +88,8 @@ export class DeadRecords {
     const stay = records.map(({ offset }) => offset).filter((offset) => isSamePlace && this.#chosen.has(offset));
     this.#chosen = new Set(stay);
     this.#place = { topic, partition };
-    show(
-      this.#rows,
-      records.map((record, i) => h("div", {}, this.#choiceOf(record), contents[i])),
-    );
+    // Not show(): it would keep the boxes and the unfolded records, for other offsets.
+    this.#rows.replaceChildren(...records.map((record, i) => h("div", {}, this.#choiceOf(record), contents[i])));
     show(
       this.#pages,
       from > 0 && button("First page", () => this.#turnTo(0)),

@@ -86,7 +86,7 @@ bool TailSource::IsStale(int64_t noted_ms, int64_t erase_ms) const {
 }
 
 /// Each patch has all changes since the last whole state, so a restore needs only the newest. They
-/// grow, and a whole state follows once they have cost as much together.
+/// grow, and a whole state follows once they have cost as much together, or one is large.
 void TailSource::NoteQueues(int64_t erase_ms, TailNote* note) {
   if (state_.queues().is_unused()) return;
   const bool is_stale = IsStale(queues_noted_ms_, erase_ms);
@@ -95,7 +95,9 @@ void TailSource::NoteQueues(int64_t erase_ms, TailNote* note) {
   std::string queues = state_.queues().Encode();
   if (!is_stale && core_.options().feature_level() >= kQueuePatchFeatureLevel) {
     Result<std::string> patch = storage::MakePatch(noted_queues_, queues);
-    if (patch.ok() && patch_bytes_ + patch->size() < queues.size()) {
+    constexpr size_t kLeastSaving = 32;
+    if (patch.ok() && patch_bytes_ + patch->size() < queues.size() &&
+        patch->size() < queues.size() / kLeastSaving) {
       patch_bytes_ += patch->size();
       note->queues_patch = *std::move(patch);
       return;

@@ -134,7 +134,7 @@ void Acquirer::Answer() {
 /// A leader that was replaced without knowing it would deliver records that its successor has
 /// accepted. The next calls are served meanwhile, and those of one turn share one confirmation.
 void Acquirer::AnswerOnceConfirmed(Call call, AcquiredRecords acquired) {
-  unconfirmed_[++answers_] = {call.request.worker, acquired.ranges};
+  unconfirmed_[++answers_] = {call.request.worker, acquired.ranges, call.locked_us};
   core_.partition.replica().ReadBarrier(
       [this, lifetime = core_.lifetime().watch(), number = answers_, call = std::move(call),
        acquired = std::move(acquired)](const Status& leads) mutable {
@@ -148,9 +148,13 @@ void Acquirer::AnswerOnceConfirmed(Call call, AcquiredRecords acquired) {
       });
 }
 
-void Acquirer::UnlockUnanswered() {
-  for (const auto& [number, one] : std::exchange(unconfirmed_, {})) Unlock(one.worker, one.ranges);
-  if (calls_.empty()) return;
+void Acquirer::UnlockUnanswered(int64_t by_us) {
+  while (!unconfirmed_.empty() && unconfirmed_.begin()->second.locked_us <= by_us) {
+    const auto oldest = unconfirmed_.extract(unconfirmed_.begin());
+    Unlock(oldest.mapped().worker, oldest.mapped().ranges);
+  }
+  if (calls_.empty() || calls_.front().builder.records() == 0 || calls_.front().locked_us > by_us)
+    return;
   Call& call = calls_.front();
   Unlock(call.request.worker, std::exchange(call.builder, {}).Build().ranges);
   call.is_suspect = false;
@@ -219,7 +223,9 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
       call.builder.BytesWith(*batch, offsets) > call.request.max_bytes) {
     return false;
   }
-  core_.table.Lock(offsets, candidate.state, call.request.worker, core_.executor().NowUs());
+  const int64_t now_us = core_.executor().NowUs();
+  if (call.builder.records() == 0) call.locked_us = now_us;
+  core_.table.Lock(offsets, candidate.state, call.request.worker, now_us);
   call.builder.Add(batch, {offsets, candidate.state.delivery_count + 1});
   call.is_suspect = is_suspect;
   return true;

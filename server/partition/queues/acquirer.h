@@ -38,8 +38,8 @@ class Acquirer {
   bool IsFull() const;
   /// REQUIRES: IsFull().
   std::string WhyFull() const;
-  /// Unlocks the records that no worker has been told of yet.
-  void UnlockUnanswered();
+  /// Unlocks the records that no worker has been told of yet, if their call began to lock by then.
+  void UnlockUnanswered(int64_t by_us);
   /// The error of the last read if it met damaged data; otherwise empty.
   const std::string& damage() const { return damage_; }
   const LocalReadFallback& fallback() const { return fallback_; }
@@ -57,10 +57,12 @@ class Acquirer {
     Status failure = {};
     int reads = 0;
     bool is_suspect = false;
+    int64_t locked_us = 0;  // its first record
   };
   struct Unconfirmed {
     QueueWorkerRef worker;
     std::vector<AcquiredRange> ranges;
+    int64_t locked_us = 0;
   };
   struct Candidate {
     OffsetRange offsets;

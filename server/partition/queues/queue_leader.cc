@@ -42,7 +42,7 @@ void QueueLeader::Update(const QueueInfo& queue) {
 
 void QueueLeader::HandOver() {
   if (!core_.HasLevel(kLockHandoverFeatureLevel)) return;
-  acquirer_.UnlockUnanswered();
+  acquirer_.UnlockUnanswered(INT64_MAX);
   CatchUpWithTime();
   journal_.HandOver(core_.table.LocksToHandOver(core_.executor().NowUs()));
 }
@@ -154,7 +154,10 @@ void QueueLeader::CatchUpWithTime() {
   const int64_t locked = table.records(RecordState::kAcquired);
   if (const auto* lock = table.First(RecordState::kAcquired);
       lock != nullptr && lock->value.until <= core_.executor().NowUs()) {
-    table.ExpireLocks(core_.Now());
+    // After a pause or a slow read: a delivery that has not left the leader has not failed.
+    const ClockReading now = core_.Now();
+    acquirer_.UnlockUnanswered(now.us - (core_.config.lock_ms * 1000));
+    table.ExpireLocks(now);
   }
   const auto date_ms = table.runs(RecordState::kDelayed) > 0 ? core_.AgreedDateMs() : std::nullopt;
   if (date_ms) table.MakeDueAvailable(*date_ms, core_.Now());

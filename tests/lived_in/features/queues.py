@@ -69,7 +69,8 @@ class Queues(Feature):
         self.cluster.do("queue", "create", IDLE, MAILS, "--dead-letters", LETTERS)
         with self.cluster.connection().python() as client, jangada.Worker(client, IDLE, MAILS) as worker:
             delay = functools.partial(jangada.Job.retry, delay=timedelta(days=300))
-            for settle, job in zip((jangada.Job.ack, jangada.Job.reject, delay, jangada.Job.ack), worker, strict=False):
+            reject = functools.partial(jangada.Job.reject, reason="no address")
+            for settle, job in zip((jangada.Job.ack, reject, delay, jangada.Job.ack), worker, strict=False):
                 settle(job).result(PATIENCE)
 
     def before_procedure(self) -> None:

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/backup/restore/restore_plan.h"
+#include "storage/record_batch/patch.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -28,6 +29,7 @@ class PointOfTails : public ::testing::Test {
     int64_t needs_from_ms = date_ms;
     bool is_complete = true;
     int64_t positions_late_ms = 0;
+    int64_t patches_ms = 0;  // its state is a patch of that of the tail with this date
   };
 
   /// `tails`: the newest first.
@@ -56,7 +58,12 @@ class PointOfTails : public ::testing::Test {
     note->set_group(kGroup);
     note->set_term(tail.term);
     note->set_chunks(bucket::BucketState().Encode());
-    note->set_queues(std::to_string(tail.date_ms));
+    const std::string queues = std::to_string(tail.date_ms);
+    if (tail.patches_ms == 0) {
+      note->set_queues(queues);
+    } else {
+      note->set_queues_patch(storage::MakePatch(std::to_string(tail.patches_ms), queues).value());
+    }
     note->mutable_piece()->set_base_offset(tail.piece.first);
     note->mutable_piece()->set_end_offset(tail.piece.end);
     return directory;
@@ -107,6 +114,22 @@ TEST_F(PointOfTails, ASuccessorsPositionsAreFoundLongBeforeTheNewestTail) {
   const PartitionPoint& partition =
       Build({{900'000, 2, {0, 40}}, {100'000, 1, {0, 10}}, {96'000, 2, {0, 30}}});
   EXPECT_EQ(partition.backup->queue_states, "96000");
+}
+
+TEST_F(PointOfTails, TheNewestPatchOfTheQueuesIsAppliedToTheirLastWholeState) {
+  point_.query.positions_ms = 200'000;
+  const PartitionPoint& partition = Build({{.date_ms = 100'000,
+                                            .term = 1,
+                                            .piece = {20, 30},
+                                            .needs_from_ms = 90'000,
+                                            .patches_ms = 90'000},
+                                           {.date_ms = 95'000,
+                                            .term = 1,
+                                            .piece = {10, 20},
+                                            .needs_from_ms = 90'000,
+                                            .patches_ms = 90'000},
+                                           {90'000, 1, {0, 10}}});
+  EXPECT_EQ(partition.backup->queue_states, "100000");
 }
 
 TEST_F(PointOfTails, ALaterTermFromLongBeforeDoesNotCount) {

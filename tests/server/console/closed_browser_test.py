@@ -96,6 +96,33 @@ class ClosedConsoleTest(unittest.TestCase):
         self.confirm("Delete", f"Deleted queue {name}.")
         page.expect("td", "There are no queues yet.")
 
+    def test_dead_records_are_listed_and_chosen_ones_are_discarded_or_redriven(self) -> None:
+        page, sorter = self.page, self.cluster.user("sorter")
+        self.cluster.run("produce", "parcels", "--create", *(f"--value=parcel {number}" for number in range(3)))
+        self.cluster.allow(sorter, "--topic", "parcels", "--group", "sorters", "--operation", "all")
+        for words in (("user", "delete", "sorter"), ("acl", "delete", "sorter"), ("queue", "delete", "sorters")):
+            self.addCleanup(self.cluster.run, *words, "--yes")
+        admin = self.enterContext(contextlib.closing(RawClient(self.cluster.address(1), self.cluster.admin)))
+        worker = admin.open("Queue/Receive").send(
+            subscribe={"queue": "sorters", "topics": ["parcels"], "max_in_flight": 3})
+        next(response for response in worker if response.deliveries)
+        worker.send(settlements=[{"topic": "parcels", "offset": offset, "outcome": "REJECT", "reason": MARKUP}
+                                 for offset in range(3)])
+        self.assertEqual(worker.half_close().end(), "OK")
+
+        self.sign_in(sorter, "")
+        page.expect("[aria-label=queues] tr", "sorters ")
+        page.press("sorters")
+        page.expect("[aria-label='dead records'] .record", "parcel 2")
+        self.assertEqual(page.texts("main b"), [])
+        page.assert_fits_a_phone()
+        for offset, action, done, left in ((0, "Discard", "Discarded", (1, 2)), (2, "Redrive", "Redrove", (1,))):
+            page.find(f'//label[. = "Offset {offset}: {MARKUP}"]/input').send_keys(" ")
+            page.press(f"{action} chosen")
+            self.confirm(action, f"{done} 1 record.")
+            page.expect_all(".dead-choice", [f"Offset {one}: {MARKUP}" for one in left])
+        page.expect("[aria-label=partitions] tr", "parcels 0 2 3 1 0 0 1 ")
+
     def test_users_and_acls_are_listed_created_and_deleted(self) -> None:
         page = self.page
         self.sign_in(self.operator, "access")

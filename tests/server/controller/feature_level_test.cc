@@ -45,7 +45,7 @@ const std::map<std::string, int>& FirstFields() {
       {"Quota", 4},          {"AlterQuotas", 1},
       {"RestoreCluster", 1}, {"Queue", 5},
       {"AlterQueue", 8},     {"Backup", 7},
-      {"ChangeBackup", 4},
+      {"ChangeBackup", 4},   {"Requester", 6},
   };
   return numbers;
 }

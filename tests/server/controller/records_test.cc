@@ -57,7 +57,8 @@ std::vector<record::Body> EveryKind() {
                           {"orders"},
                           {{"a", "b"}, {"c", std::nullopt}},
                           12,
-                          -2}},
+                          -2,
+                          {"User:bob", "User:CN=bob", "10.0.0.1", {"Group:ops"}, true, true}}},
       record::ChangeBackup{
           {BackupChange::Kind::kRestore,
            {MakeUuid(12), 2, 1, true, 4, 3, RestoreState{1, 9, 8, 7, 20, 100, true, true, true}},

@@ -89,6 +89,26 @@ TEST_F(DiagnoseTest, GroupsWhoseUnreadRecordsWereDeletedAreNamedOnceAndAsPlainTe
   EXPECT_THAT(FirstLine(), HasSubstr("groups billing (1,200 records) and ?id?? (1 record): "));
 }
 
+TEST_F(DiagnoseTest, AQueueIsNamedWhoseJobsDieThatFallsBehindOrThatDelaysBeyondRetention) {
+  v1::QueueBacklog& queue = *Report(2).add_queues();
+  queue.set_queue("mailers");
+  queue.set_lost_ago_ms(-1);
+  queue.set_has_workers(true);
+  queue.set_recently_dead(10);
+  queue.set_recently_accepted(1'000);
+  queue.set_growing_ms(kMinuteMs);
+  EXPECT_EQ(Causes(), "");
+  queue.set_recently_accepted(90);
+  EXPECT_EQ(Causes(), "NOTICE queue_jobs_dying");
+  EXPECT_THAT(FirstLine(), HasSubstr("queue mailers has had a tenth or more of the jobs die"));
+  queue.set_recently_dead(9);
+  queue.set_oldest_age_ms(kMinuteMs);
+  EXPECT_EQ(Causes(), "NOTICE queue_falling_behind");
+  queue.set_growing_ms(0);
+  queue.set_delay_exceeds_retention(true);
+  EXPECT_EQ(Causes(), "NOTICE queue_delay_exceeds_retention");
+}
+
 TEST_F(DiagnoseTest, WhoHoldsReadersBackIsNamedAndWarnedOfOnceItShouldHaveEnded) {
   v1::NodeReport::LongTransaction& held = *Report(2).add_transactions();
   held.set_transactional_id("payments");

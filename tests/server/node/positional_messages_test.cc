@@ -105,6 +105,8 @@ class Sample {
   void Trailing(auto& values) { (*this)(values); }
   /// A restore's last tails stay empty, as they are below their feature level.
   static void Trailing(std::map<NodeId, int64_t>& /*last_tails*/) {}
+  /// So does the user who changes a queue.
+  static void Trailing(Requester& /*requester*/) {}
   void IgnoreRest() {}
 
  private:
@@ -174,6 +176,13 @@ TEST(PositionalMessages, TheLastTailsOfARestoreRoundTrip) {
   sent.change.state.restore.emplace().last_tails = {{NodeId(1), 10}, {NodeId(3), 30}};
   EXPECT_EQ(fields::Decode<request::ChangeBackup>(fields::Encode(sent).view()).value().change.state,
             sent.change.state);
+}
+
+TEST(PositionalMessages, TheUserWhoChangesAQueueRoundTrips) {
+  request::AlterQueue sent;
+  sent.change.requester = {"User:bob", "User:CN=bob", "10.0.0.1", {"Group:ops"}, true, true};
+  EXPECT_EQ(fields::Decode<request::AlterQueue>(fields::Encode(sent).view()).value().change,
+            sent.change);
 }
 
 TEST(PositionalMessages, CallsAboutMembershipRoundTrip) {

@@ -11,4 +11,4 @@ jangada_test(partition_compaction_test SOURCES compaction_replicas_test.cc compa
 jangada_test(partition_read_test SOURCES partition_read_test.cc follower_read_test.cc LIBS jangada_test_cluster)
 jangada_test(partition_retention_test SOURCES batch_header_test.cc partition_retention_test.cc retention_stamps_test.cc LIBS jangada_test_cluster)
 jangada_test(queue_test SOURCES queues/queue_cluster.cc queues/queue_progress_test.cc queues/queue_storm_test.cc
-  queues/queue_test.cc LIBS jangada_test_cluster)
+  queues/queue_handover_test.cc queues/queue_operator_test.cc queues/queue_test.cc LIBS jangada_test_cluster)

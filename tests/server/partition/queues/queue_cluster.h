@@ -51,6 +51,7 @@ class QueueCluster : public QueueSurroundings, public TestCluster {
   void Define(const Settings& settings,
               server::QueueBinding binding = {1, 1, server::kEarliestOffset});
   void Undefine();
+  void Publish(std::shared_ptr<const server::QueueSet> queues);
   /// Waits for a leader that has the queue open.
   int AwaitOpen();
   void RestartAll();
@@ -79,9 +80,6 @@ class QueueCluster : public QueueSurroundings, public TestCluster {
     RunUntil([&] { return answer->has_value(); });
     return answer->value_or(Error{ErrorCode::kTimeout, "no answer"});
   }
-
- private:
-  void Publish(std::shared_ptr<const server::QueueSet> queues);
 };
 
 Offsets OffsetsOf(const server::AcquiredRecords& acquired);

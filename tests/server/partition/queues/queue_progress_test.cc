@@ -97,6 +97,27 @@ TEST(QueueProgress, ALeaderThatIsCutOffDeliversNothing) {
   EXPECT_EQ(*is_delivered, false);
 }
 
+TEST(QueueProgress, ALockThatRunsOutBeforeTheLeaderIsConfirmedCostsNoDelivery) {
+  QueueCluster queue(Settings{{"share.delivery.count.limit", "1"}});
+  server::QueueInfo hasty = *server::FindQueue(*queue.metadata, "q");
+  hasty.config.lock_ms = 20;  // shorter than an election's time-out, which no setting allows
+  const auto all = std::make_shared<server::QueueSet>();
+  all->Put(std::make_shared<const server::QueueInfo>(hasty));
+  queue.Publish(all);
+  queue.Add(1);
+  const int leader = queue.AwaitOpen();
+  queue.Isolate(leader);
+  queue.partition(leader).queues().Acquire({{"q", "a", {}}, 1}, [](const auto&) {});
+  queue.RunFor(10'000);
+  ASSERT_EQ(queue.Backlog().in_flight, 1);
+  queue.RunFor(20'000);
+  ASSERT_EQ(queue.Backlog().in_flight, 0);
+  queue.Heal();
+  queue.RunFor(TestCluster::kSecond / 2);
+  ASSERT_EQ(queue.Leader(), leader);
+  EXPECT_EQ(queue.Take("b", 1), Offsets{0});
+}
+
 TEST(QueueProgress, TheAgeOfTheOldestLeavesOutDelaysAndHidesNoRecordThatHadNone) {
   constexpr int64_t kHourMs = 3'600'000;
   QueueCluster queue({{"share.deliver.at.enable", "true"}, {"share.retry.backoff.ms", "100000"}});
