@@ -1,5 +1,6 @@
 #include "tests/sim/queue_progress.h"
 
+#include <algorithm>
 #include <string>
 
 #include "tests/sim/durations.h"
@@ -37,9 +38,10 @@ void QueueProgress::OnSettled(int32_t partition, int64_t offset, int64_t arrival
 }
 
 void QueueProgress::OnReleased(int32_t partition, int64_t offset, int64_t arrival_us,
-                               int64_t due_ms) {
+                               int64_t delay_ms) {
   Partition& jobs = partitions_[partition];
-  if (jobs.delivered_us[offset] < arrival_us) jobs.ready[offset] = {due_ms};
+  if (jobs.delivered_us[offset] >= arrival_us) return;
+  jobs.ready[offset] = {delay_ms > 0 ? context_.NowMs() + delay_ms : 0, delay_ms};
 }
 
 void QueueProgress::OnEmptyAnswer(int32_t partition, int64_t log_start_offset) {
@@ -49,10 +51,12 @@ void QueueProgress::OnEmptyAnswer(int32_t partition, int64_t log_start_offset) {
   std::erase_if(jobs.locked_us,
                 [now_us](const auto& one) { return now_us - one.second > kLongestLockUs; });
   if (std::ssize(jobs.locked_us) >= context_.swarm.queues.max_locks) return;
-  if (context_.swarm.bucket.is_on && !is_calm_) return;
+  if (context_.swarm.bucket.is_on && !calm_ms_) return;
   context_.reached.Count(Rare::kFreeWorkerJudged);
   for (auto& [offset, job] : jobs.ready) {
-    if (job.due_ms > 0 && (!is_calm_ || job.due_ms > context_.NowMs())) continue;
+    if (job.due_ms > 0 &&
+        (!calm_ms_ || std::max(job.due_ms, *calm_ms_ + job.delay_ms) > context_.NowMs()))
+      continue;
     if (job.passed++ == 0) job.first_passed_us = now_us;
     if (job.passed <= kMostEmptyAnswers || now_us - job.first_passed_us < kLongestWaitUs) continue;
     return context_.judge.Fail(

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "server/cluster/queue_view.h"
 #include "tests/sim/clients.h"
@@ -19,7 +20,7 @@ class QueueProgress {
   explicit QueueProgress(ClientContext& context) : context_(context) {}
 
   /// All is mended. Until then the nodes may lack an agreed date, and the bucket may be away.
-  void Calm() { is_calm_ = true; }
+  void Calm() { calm_ms_ = context_.NowMs(); }
 
   /// Its producer was answered. `due_ms` 0: at once.
   void OnWritten(int32_t partition, int64_t offset, int64_t due_ms);
@@ -29,13 +30,14 @@ class QueueProgress {
   /// The leader has answered a settlement that arrived at `arrival_us`.
   void OnSettled(int32_t partition, int64_t offset, int64_t arrival_us);
   /// The same for one after which the job comes again.
-  void OnReleased(int32_t partition, int64_t offset, int64_t arrival_us, int64_t due_ms);
+  void OnReleased(int32_t partition, int64_t offset, int64_t arrival_us, int64_t delay_ms);
   /// The partition's present leader, which has the queue open, has had nothing for a worker.
   void OnEmptyAnswer(int32_t partition, int64_t log_start_offset);
 
  private:
   struct Ready {
     int64_t due_ms = 0;
+    int64_t delay_ms = 0;  // of a retry; it begins only once the leader has an agreed date
     int64_t first_passed_us = 0;
     int passed = 0;  // by so many empty answers
   };
@@ -47,7 +49,7 @@ class QueueProgress {
 
   ClientContext& context_;
   std::map<int32_t, Partition> partitions_;
-  bool is_calm_ = false;
+  std::optional<int64_t> calm_ms_;
 };
 
 }  // namespace jangada::sim

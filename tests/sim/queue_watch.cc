@@ -142,8 +142,7 @@ void QueueWatch::NoteProgress(int32_t partition, int64_t offset,
     return;
   const int64_t delay_ms =
       settled.delay_ms.value_or(plan.backoff_ms << (settled.delivery_count - 1));
-  progress_.OnReleased(partition, offset, arrival.at_us,
-                       delay_ms > 0 ? context_.NowMs() + delay_ms + slack_ms_ : 0);
+  progress_.OnReleased(partition, offset, arrival.at_us, delay_ms > 0 ? delay_ms + slack_ms_ : 0);
 }
 
 void QueueWatch::OnRedriving() {
