@@ -208,15 +208,17 @@ class ThreeNodesTest(WorkersCase):
         self.create(partitions=3)
         for partition in range(3):
             self.client.produce(self.name, "running", partition=partition)
-        worker = self.worker(max_in_flight=6)
+        worker = self.worker(max_in_flight=3)
         jobs = [self.take(worker, b"running") for _ in range(3)]
+        idle = self.worker(max_in_flight=3)
+        self.assertIsNone(idle.poll(0))
         for node in self.cluster.members:
             self.cluster.restart(node)
             self.cluster.run("wait", "--caught-up", "--timeout", str(PATIENCE), timeout=PATIENCE + 5)
         self.assertEqual([job.lost for job in jobs], [False] * 3)
         for job in jobs:
             job.ack().result(PATIENCE)
-        self.assertIsNone(worker.poll(0.5))
+        self.assertIsNone(idle.poll(0.5))
 
     def test_a_queue_is_not_deleted_under_a_worker_that_its_new_coordinator_has_not_heard(self) -> None:
         self.create({HEARTBEAT: 2000})

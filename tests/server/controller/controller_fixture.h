@@ -28,6 +28,7 @@ class SharedLog {
   std::optional<NodeId> deposed;  // was replaced, and does not know it yet
   bool lose_fates = false;        // appended, but the proposer is told kTimeout
   bool keeps_members = false;     // no change of the membership gets through
+  int64_t commit_us = 0;          // a sync may take longer than the confirmation of the leader
 
   void Append(const Bytes& payload) {
     raft::Entry entry;
@@ -38,7 +39,7 @@ class SharedLog {
     entries.push_back(entry);
     for (auto& [node, machine] : machines) {
       if (cut_off.contains(node) && !membership.Contains(node)) continue;
-      executor.After(node == leader ? 0 : 5'000, [this, node = node, entry] {
+      executor.After(commit_us + (node == leader ? 0 : 5'000), [this, node = node, entry] {
         auto it = machines.find(node);
         if (it != machines.end()) it->second->Apply(entry);
       });
@@ -56,7 +57,9 @@ class FakeGroup final : public ControllerGroup {
     }
     log_.Append(command);
     if (log_.lose_fates) return done(Error{ErrorCode::kTimeout, "leadership was lost"});
-    log_.executor.Post([done = std::move(done)]() mutable { done(Status()); });
+    auto answer = [done = std::move(done)]() mutable { done(Status()); };
+    if (log_.commit_us == 0) return log_.executor.Post(std::move(answer));
+    log_.executor.After(log_.commit_us, std::move(answer));
   }
   bool IsReadyLeader() const override { return log_.leader == self_ || log_.deposed == self_; }
   void ConfirmLeads(Callback<Status> done) override {

@@ -107,6 +107,7 @@ TEST_F(ControllerUpgradeTest, TheFirstTopicOfANewClusterMayNeedTheLevelThatIsBei
     node(1).liveness.OnStatus(status, executor_.NowUs());
   }
   ASSERT_EQ(LevelAt(1), 1u);
+  log_.commit_us = 2'000;
   server::CreateTopic tiered = Topic("t", 1, 3);
   tiered.configs["remote.storage.enable"] = "true";
   const Result<Uuid> created = CreateTopic(1, tiered);
