@@ -73,8 +73,10 @@ void JobWorker::Acquire(const QueueWorkerRef& worker) {
   Ask<Acquired>(
       worker.where,
       [this, request](QueueBroker& queues, auto arrival, Callback<Result<Acquired>> reply) {
+        watch_.progress().OnAcquiring(request.worker.where.partition);
         queues.Acquire(request, [this, where = request.worker.where, arrival,
                                  reply = std::move(reply)](Result<Acquired> acquired) mutable {
+          watch_.progress().OnAcquireEnded(where.partition, arrival.at_us);
           if (acquired.ok()) watch_.OnAcquired(where, arrival, *acquired);
           reply(std::move(acquired));
         });

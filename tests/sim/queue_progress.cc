@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "tests/sim/durations.h"
 
@@ -10,6 +11,8 @@ namespace {
 
 /// Single empty answers come from leaders that hand over, and after a suspect was returned.
 constexpr int kMostEmptyAnswers = 5;
+/// A worker asks for up to 20 jobs, and gets up to twice as many to the end of a batch.
+constexpr size_t kMostLocksOfRequest = 40;
 /// A lock lasts kSimLockMs, but its renewal may be slow on its way.
 constexpr int64_t kLongestLockUs = 3 * kSimLockMs * kMs;
 
@@ -18,6 +21,10 @@ constexpr int64_t kLongestLockUs = 3 * kSimLockMs * kMs;
 void QueueProgress::OnWritten(int32_t partition, int64_t offset, int64_t due_ms) {
   Partition& jobs = partitions_[partition];
   if (!jobs.delivered_us.contains(offset)) jobs.ready[offset] = {due_ms};
+}
+
+void QueueProgress::OnAcquireEnded(int32_t partition, int64_t arrival_us) {
+  (void)partitions_[partition].acquiring_us.extract(arrival_us);
 }
 
 void QueueProgress::OnDelivered(int32_t partition, int64_t offset) {
@@ -50,7 +57,10 @@ void QueueProgress::OnEmptyAnswer(int32_t partition, int64_t log_start_offset) {
   jobs.ready.erase(jobs.ready.begin(), jobs.ready.lower_bound(log_start_offset));
   std::erase_if(jobs.locked_us,
                 [now_us](const auto& one) { return now_us - one.second > kLongestLockUs; });
-  if (std::ssize(jobs.locked_us) >= context_.swarm.queues.max_locks) return;
+  jobs.acquiring_us.erase(jobs.acquiring_us.begin(),
+                          jobs.acquiring_us.lower_bound(now_us - kLongestLockUs));
+  const auto most_locked = jobs.locked_us.size() + (jobs.acquiring_us.size() * kMostLocksOfRequest);
+  if (std::cmp_greater_equal(most_locked, context_.swarm.queues.max_locks)) return;
   if (context_.swarm.bucket.is_on && !calm_ms_) return;
   context_.reached.Count(Rare::kFreeWorkerJudged);
   for (auto& [offset, job] : jobs.ready) {

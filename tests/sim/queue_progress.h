@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "server/cluster/queue_view.h"
 #include "tests/sim/clients.h"
@@ -24,6 +25,12 @@ class QueueProgress {
 
   /// Its producer was answered. `due_ms` 0: at once.
   void OnWritten(int32_t partition, int64_t offset, int64_t due_ms);
+  /// A request for jobs has reached a node, or is answered there. Between the two it may hold
+  /// locks.
+  void OnAcquiring(int32_t partition) {
+    partitions_[partition].acquiring_us.insert(context_.world.now_us());
+  }
+  void OnAcquireEnded(int32_t partition, int64_t arrival_us);
   void OnDelivered(int32_t partition, int64_t offset);
   /// A renewal is on its way.
   void OnRenewing(int32_t partition, server::OffsetRange offsets);
@@ -43,6 +50,7 @@ class QueueProgress {
   };
   struct Partition {
     std::map<int64_t, Ready> ready;
+    std::multiset<int64_t> acquiring_us;
     std::map<int64_t, int64_t> delivered_us;
     std::map<int64_t, int64_t> locked_us;  // of the jobs that may be held: their last renewals
   };

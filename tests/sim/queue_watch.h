@@ -32,7 +32,7 @@ class QueueWatch {
 
   explicit QueueWatch(ClientContext& context);
 
-  void Calm() { progress_.Calm(); }
+  QueueProgress& progress() { return progress_; }
   void OnWritten(const server::TopicPartition& where, const std::vector<storage::Record>& jobs);
   /// REQUIRES: the job was delivered.
   Kind KindOf(int32_t partition, int64_t offset) { return jobs_[partition][offset].kind; }

@@ -38,7 +38,7 @@ void QueueWorkload::Start() {
 
 void QueueWorkload::Settle() {
   accepted_when_settled_ = watch_.acceptances();
-  watch_.Calm();
+  watch_.progress().Calm();
   feeder_.Calm();
   remade_.Calm();
   for (const auto& worker : workers_) worker->Calm();

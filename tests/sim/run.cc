@@ -41,6 +41,16 @@ constexpr uint64_t kAllEvents = std::numeric_limits<uint64_t>::max();
 /// costs to compare states grows with them.
 constexpr uint64_t kSafetyEvents = 300'000;
 
+int64_t LeavingReplicas(const server::ClusterMetadata& metadata) {
+  int64_t count = 0;
+  for (const auto& topic : metadata.StoredTopics()) {
+    for (const server::PartitionInfo& partition : topic->partitions) {
+      count += std::ssize(partition.leaving);
+    }
+  }
+  return count;
+}
+
 class SimRun final : public Judge {
  public:
   explicit SimRun(const RunOptions& options)
@@ -286,10 +296,13 @@ bool SimRun::Converge(const char* when) {
     return why.empty();
   };
   // Nodes are replaced one after the other, perhaps entry by entry onto a slow disk: each such step
-  // has its own time.
-  std::set<std::string> steps = {"", nemesis_.Unfinished()};
+  // has its own time, and so has each replica that leaves a node.
+  const auto step = [this] {
+    return std::pair(nemesis_.Unfinished(), LeavingReplicas(*cluster_.Metadata()));
+  };
+  std::set steps = {step()};
   bool converged = RunUntil(kConvergeUs, rests);
-  while (!converged && steps.insert(nemesis_.Unfinished()).second) {
+  while (!converged && !nemesis_.Unfinished().empty() && steps.insert(step()).second) {
     converged = RunUntil(kConvergeUs, rests);
   }
   if (!converged) Fail("liveness", std::string("not at rest ") + when + ": " + why);
