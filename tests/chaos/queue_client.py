@@ -3,6 +3,8 @@ package and of stock librdkafka accept, retry and reject them, and leave and com
 and some outlast a restart. queue_check.py describes the history.
 """
 
+import collections
+import contextlib
 import functools
 import itertools
 import logging
@@ -30,6 +32,8 @@ LONG_SECONDS = 25
 MOST_LONG_JOBS = 5  # of one worker
 WEIGHTS = {AcknowledgeType.ACCEPT: 12, AcknowledgeType.RELEASE: 7, AcknowledgeType.REJECT: 1}
 
+Retries = dict[jangada.Settlement, tuple[Job, int]]  # that are under way, each with its job's deliveries so far
+
 
 def second() -> int:
     return int(time.monotonic())
@@ -38,7 +42,7 @@ def second() -> int:
 class Workload:
     def __init__(self, run: steering.Run) -> None:
         self.run = run
-        self.got: set[Job] = set()
+        self.got: collections.Counter[Job] = collections.Counter()
         self.client = jangada.Client(run.options.grpc)
         self.client.create_queue(QUEUE, JOBS, configs=SETTINGS)
         self.client.create_queue(CONTROL_QUEUE, JOBS)
@@ -70,7 +74,7 @@ class Workload:
 
     def decide(self, job: Job, number: int, headers: dict[str, bytes | None], chance: random.Random) -> AcknowledgeType:
         self.run.count("polled")
-        self.got.add(job)
+        self.got[job] += 1
         self.run.record("got", *job, second())
         due_ms = int(headers.get("jangada-deliver-at") or 0)
         if (early_ms := due_ms - round(1000 * time.time())) > 0:
@@ -84,6 +88,7 @@ class Workload:
 
     def work_through_grpc(self, until: float, chance: random.Random) -> None:
         settlements: dict[jangada.Settlement, Job] = {}
+        retries: Retries = {}
         long_jobs: dict[jangada.Job[bytes, bytes], float] = {}  # and when each is done
         with jangada.Worker(self.client, QUEUE, JOBS, max_in_flight=IN_FLIGHT) as worker:
             while (polls := time.monotonic() < until or bool(long_jobs)) or settlements:
@@ -93,7 +98,7 @@ class Workload:
                     place, number = (job.partition, job.offset), int(job.value or 0)
                     verdict = self.decide(place, number, dict(job.headers), chance)
                     if verdict != AcknowledgeType.ACCEPT:
-                        self.fail(job, verdict)
+                        self.fail(job, verdict, retries)
                     elif number % LONG_EVERY == 0 and len(long_jobs) < MOST_LONG_JOBS and time.monotonic() < until:
                         long_jobs[job] = time.monotonic() + LONG_SECONDS
                     else:
@@ -103,15 +108,25 @@ class Workload:
                     settlements[done.ack()] = (done.partition, done.offset)
                 for settlement in [one for one in settlements if one.done()]:
                     self.on_settled(settlement, settlements.pop(settlement))
+                for settlement in [one for one in retries if one.done()]:
+                    self.on_retried(settlement, *retries.pop(settlement))
 
-    def fail(self, job: jangada.Job[bytes, bytes], verdict: AcknowledgeType) -> None:
+    def fail(self, job: jangada.Job[bytes, bytes], verdict: AcknowledgeType, retries: Retries) -> None:
         if verdict == AcknowledgeType.REJECT:
             job.reject("by chance")
             return
+        settlement = job.retry(reason="by chance")
         # A suspect's last delivery waits for a worker without other jobs.
         if job.delivery_count + 1 < DELIVERY_LIMIT:
-            self.run.record("ready", job.partition, job.offset, second() + 1)
-        job.retry(reason="by chance")
+            retries[settlement] = (place := (job.partition, job.offset)), self.got[place]
+
+    def on_retried(self, settlement: jangada.Settlement, job: Job, deliveries: int) -> None:
+        """The job is ready only once its retry is stored, unless it has come again already."""
+        with contextlib.suppress(jangada.JangadaError):
+            settlement.result()
+            now = second()
+            if self.got[job] == deliveries:
+                self.run.record("ready", *job, now)
 
     def keep_controlling(self) -> None:
         noted = {}
@@ -181,6 +196,7 @@ def main() -> None:
     run.await_finish()
     sender.join()
     run.await_true("the jobs of the topic that was created again", lambda: not remaker.is_alive())
+    remade_queue.purge(run)
     run.await_true("the queue to finish every job", workload.is_finished)
     workload.read_everything()
     run.exit(0)

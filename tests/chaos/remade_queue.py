@@ -4,11 +4,13 @@ worker then accepts those, and must still see each job of the new topic. queue_c
 import contextlib
 import itertools
 import logging
+import subprocess
 import time
 
 import jangada
 
 from tests.chaos import steering
+from tests.fixture.local_cluster import BIN
 
 TOPIC = QUEUE = "chaos-remade"
 HELD, JOBS = 3, 6  # of each topic
@@ -73,3 +75,10 @@ class Remaker:
     def is_finished(self) -> bool:
         queue = self.client.describe_queue(QUEUE)
         return not (queue.waiting or queue.in_flight or queue.delayed or queue.hindrances)
+
+
+def purge(run: steering.Run) -> None:
+    """The lab expects no chunks of other topics than its own in the bucket. REQUIRES: the faults are over."""
+    for words in (("delete", TOPIC), ("purge", TOPIC)):
+        subprocess.run([BIN / "jangada", "-b", run.options.grpc, "topic", *words, "--yes", "--timeout", "60"],
+                       stdout=subprocess.DEVNULL, check=False)
