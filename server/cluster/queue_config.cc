@@ -144,6 +144,9 @@ Result<QueueConfig> ParseQueueConfig(const std::map<std::string, std::string>& o
   if (config.heartbeat_interval_ms >= config.session_timeout_ms) {
     return Invalid("share.heartbeat.interval.ms must be less than share.session.timeout.ms");
   }
+  // A maximum that was asked for also bounds the back-off that a new queue gets unasked.
+  if (overrides.contains("share.retry.backoff.max.ms"))
+    config.backoff_ms = std::min(config.backoff_ms, config.max_backoff_ms);
   return config;
 }
 

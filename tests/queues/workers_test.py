@@ -111,6 +111,17 @@ class OneNodeTest(WorkersCase):
         for job in filter(None, jobs):
             job.ack()
 
+    def test_a_job_that_hangs_comes_again_to_its_own_worker_and_its_first_delivery_is_void(self) -> None:
+        self.create({BACKOFF: 0})
+        self.write("hangs")
+        with self.assertLogs("jangada"):
+            worker = self.worker(max_in_flight=2, max_work_time=1)
+            hung = self.take(worker, b"hangs")
+            again = self.take(worker, b"hangs", 2)
+        self.assertRaisesRegex(JangadaError, "delivered again", hung.reject().result, PATIENCE)
+        self.assertEqual(self.client.describe_queue(self.name).dead, 0)
+        again.ack()
+
     def test_messages_fit_the_default_limit_and_a_larger_record_travels_alone(self) -> None:
         self.create()
         sizes = [20_000] * 300 + [3_900_000] + [20_000] * 10
@@ -174,6 +185,13 @@ class OneNodeTest(WorkersCase):
         self.client.create_queue("eager", self.name, configs={BACKOFF: 0})
         self.client.create_queue("eager", self.name)
         self.assertEqual(self.client.describe_queue("eager").configs[BACKOFF], "0")
+
+    def test_a_greatest_back_off_that_is_set_bounds_the_default_one(self) -> None:
+        self.create({"share.retry.backoff.max.ms": 0})
+        self.write("failing")
+        self.take(worker := self.worker(), b"failing").retry().result(PATIENCE)
+        self.assertEqual(self.client.describe_queue(self.name).delayed, 0)
+        self.take(worker, b"failing", 2).ack()
 
     def test_a_topic_does_not_grow_beyond_the_partitions_that_queues_may_read(self) -> None:
         self.client.create_topic(self.name)

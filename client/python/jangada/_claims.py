@@ -1,7 +1,8 @@
 """The records that a queue's worker has got, from their delivery until the answer to their settlement.
 
-The node's answers name a place in a topic. So a place has one claim at a time, and a later delivery there waits until
-the earlier one is settled and answered. No I/O; the receiver's lock guards all of it.
+The node's answers name a place in a topic, so a place has one claim at a time. A later delivery there replaces a claim
+that the program still works on, and waits for the answer to one that is settled. No I/O; the receiver's lock guards
+all of it.
 """
 
 import itertools
@@ -78,6 +79,11 @@ class Claims:
         claim.outcome, claim.delay_ms, claim.settlement = outcome, delay_ms, Settlement()
         claim.reason = reason[:REASON_CHARACTERS].encode(errors="replace").decode()
         claim.expires_at = time.monotonic() + self._timeout
+        if self._all.get(claim.place) is not claim:
+            error = JangadaError("the record was delivered again meanwhile", "FAILED_PRECONDITION")
+            error.topic, error.partition, error.offset = claim.place
+            claim.settlement._finish(error)
+            return claim.settlement
         self._unseen.pop(claim, None)
         self._due[claim] = None
         return claim.settlement
@@ -154,7 +160,10 @@ class Claims:
         elif known.settlement:
             known.successor = new
         elif known.delivery is None and 0 != known.delivery_id != new.delivery_id != 0:
-            known.is_lost, known.successor = True, new  # a later attempt, or a record of a topic that was created again
+            known.is_lost = True  # `new` is a later attempt, or a record of a topic that was created again
+            self._due.pop(known, None)
+            self._all[new.place] = new
+            self._unseen[new] = None
         else:  # it was lost, and has come back while the program still works on it
             known.is_lost, known.delivery_id = False, new.delivery_id
             known.delivery = None if known.delivery is None else new.delivery

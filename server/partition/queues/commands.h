@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "base/ids.h"
@@ -22,8 +23,17 @@ struct Unfinished {
   /// begins once a leader knows the date.
   int64_t due_ms = 0;
   DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
+  /// Its worker ended the last failed delivery in good order. From kLockHandoverFeatureLevel on.
+  bool was_retried = false;
+  /// A record that waits for its dead letter has no use for `was_retried`, so one field has both.
   static void Fields(auto& m, auto& v) {
-    v(m.delivery_count), v(m.due_ms), v(m.dead_letter_reason);
+    constexpr auto kRetried = DeadLetterReason{3};
+    DeadLetterReason both = m.was_retried ? kRetried : m.dead_letter_reason;
+    v(m.delivery_count), v(m.due_ms), v(both);
+    if constexpr (!std::is_const_v<std::remove_reference_t<decltype(m)>>) {
+      m.was_retried = both == kRetried;
+      m.dead_letter_reason = m.was_retried ? DeadLetterReason::kNone : both;
+    }
   }
   friend bool operator==(const Unfinished&, const Unfinished&) = default;
 };

@@ -61,7 +61,8 @@ DeliveryTable::DeliveryTable(const QueueState& state, int64_t log_start_offset,
                              const QueueConfig& config)
     : config_(config), next_(state.next), log_start_offset_(log_start_offset) {
   for (const auto& [first, run] : state.unfinished.runs()) {
-    Place(run.offsets, run.value, {.was_abandoned = run.value.delivery_count > 0});
+    Place(run.offsets, run.value,
+          {.was_abandoned = run.value.delivery_count > 0 && !run.value.was_retried});
   }
   for (const auto& [first, reason] : state.reasons.runs()) {
     for (Run run : runs_.Within(reason.offsets)) {
@@ -353,8 +354,9 @@ void DeliveryTable::Finish(OffsetRange offsets, Change::Kind kind) {
   RecordChange({kind, offsets});
 }
 
-void DeliveryTable::Put(OffsetRange offsets, const Unfinished& unfinished,
-                        const InFlightState& before) {
+void DeliveryTable::Put(OffsetRange offsets, Unfinished unfinished, const InFlightState& before) {
+  unfinished.was_retried = unfinished.delivery_count > 0 && !before.was_abandoned &&
+                           unfinished.dead_letter_reason == DeadLetterReason::kNone;
   Place(offsets, unfinished, before);
   RecordChange({Change::Kind::kPut, offsets, unfinished});
 }

@@ -6,8 +6,8 @@
 // its predecessor has handed over.
 //
 // A record is a suspect if it may be what crashes its workers: its last delivery ended without a
-// settlement, and it is close to the delivery limit. The log does not say why a delivery failed, so
-// a new leader assumes the worse. Pure.
+// settlement, and it is close to the delivery limit. Where an older log does not say why a delivery
+// failed, a new leader assumes the worse. Pure.
 #pragma once
 
 #include <array>
@@ -142,7 +142,7 @@ class DeliveryTable {
   void BeginArchiving(const Run& held, DeadLetterReason dead_letter_reason);
   void Finish(OffsetRange offsets, Change::Kind kind);
   /// `before` gives what only the leader knows of the records.
-  void Put(OffsetRange offsets, const Unfinished& unfinished, const InFlightState& before);
+  void Put(OffsetRange offsets, Unfinished unfinished, const InFlightState& before);
   void Place(OffsetRange offsets, const Unfinished& unfinished, const InFlightState& before);
   int64_t FirstRankOfSuspects() const;
   /// The first available run with a rank in [from_rank, to_rank) that begins at `offset` or later.

@@ -1,6 +1,7 @@
 #include "server/partition/queues/settle_journal.h"
 
 #include <memory>
+#include <utility>
 
 namespace jangada::server::queues {
 namespace {
@@ -39,7 +40,11 @@ void SettleJournal::HandOver(std::vector<HandedLock> locks) {
 void SettleJournal::Propose() {
   next_.id = core_.id;
   next_.next = core_.table.next();
-  for (const Change& change : core_.table.TakeChanges()) next_.changes.push_back(change);
+  const bool logs_retries = core_.HasLevel(kLockHandoverFeatureLevel);
+  for (Change& change : core_.table.TakeChanges()) {
+    change.unfinished.was_retried &= logs_retries;
+    next_.changes.push_back(std::move(change));
+  }
   is_amended_ = true;
   const auto waiting = std::make_shared<std::vector<Callback<Status>>>();
   auto on_ended = core_.lifetime().Guard([this] {

@@ -25,6 +25,15 @@ TEST(QueueProgress, ARecordThatItsWorkerRetriedIsNoSuspect) {
   EXPECT_FALSE(again.is_suspect);
 }
 
+TEST(QueueProgress, ARecordThatItsWorkerRetriedIsNoSuspectUnderANewLeader) {
+  QueueCluster queue(WithTwoDeliveries(), {.checkpoint_every_bytes = 100});
+  queue.Add(2);
+  ASSERT_TRUE(queue.Settle("a", queue.Take("a", 2), AcknowledgeType::kRelease).ok());
+  queue.Add(1, {}, 1'000);
+  queue.RestartAll();
+  EXPECT_EQ(OffsetsOf(queue.Acquire("a", 10).value()), Span(0, 3));
+}
+
 TEST(QueueProgress, SuspectsComeAloneAndTakeTurnsWithNewRecords) {
   QueueCluster queue(WithTwoDeliveries());
   AddSuspects(queue, 2);
