@@ -183,4 +183,14 @@ std::string Growth::Describe() const {
   return "";
 }
 
+int64_t LeavingReplicas(const server::ClusterMetadata& metadata) {
+  int64_t count = 0;
+  for (const auto& topic : metadata.StoredTopics()) {
+    for (const server::PartitionInfo& partition : topic->partitions) {
+      count += std::ssize(partition.leaving);
+    }
+  }
+  return count;
+}
+
 }  // namespace jangada::sim

@@ -49,4 +49,7 @@ class Growth {
   int removed_ = 0;  // nodes 1 to this are gone again
 };
 
+/// Those that were taken off their nodes, and are still members of their groups.
+int64_t LeavingReplicas(const server::ClusterMetadata& metadata);
+
 }  // namespace jangada::sim

@@ -41,16 +41,6 @@ constexpr uint64_t kAllEvents = std::numeric_limits<uint64_t>::max();
 /// costs to compare states grows with them.
 constexpr uint64_t kSafetyEvents = 300'000;
 
-int64_t LeavingReplicas(const server::ClusterMetadata& metadata) {
-  int64_t count = 0;
-  for (const auto& topic : metadata.StoredTopics()) {
-    for (const server::PartitionInfo& partition : topic->partitions) {
-      count += std::ssize(partition.leaving);
-    }
-  }
-  return count;
-}
-
 class SimRun final : public Judge {
  public:
   explicit SimRun(const RunOptions& options)
@@ -295,16 +285,14 @@ bool SimRun::Converge(const char* when) {
     if (why.empty()) why = WhoHoldsRot(cluster_);
     return why.empty();
   };
-  // Nodes are replaced one after the other, perhaps entry by entry onto a slow disk: each such step
-  // has its own time, and so has each replica that leaves a node.
+  // Nodes are replaced one by one, perhaps onto slow disks: each step and replica has its own time.
   const auto step = [this] {
     return std::pair(nemesis_.Unfinished(), LeavingReplicas(*cluster_.Metadata()));
   };
   std::set steps = {step()};
   bool converged = RunUntil(kConvergeUs, rests);
-  while (!converged && !nemesis_.Unfinished().empty() && steps.insert(step()).second) {
+  while (!converged && !step().first.empty() && steps.insert(step()).second)
     converged = RunUntil(kConvergeUs, rests);
-  }
   if (!converged) Fail("liveness", std::string("not at rest ") + when + ": " + why);
   return converged;
 }

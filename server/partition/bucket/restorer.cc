@@ -15,6 +15,7 @@
 #include "storage/record_batch/blank.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/marker.h"
+#include "storage/record_batch/record_batch.h"
 
 namespace jangada::server {
 namespace {
