@@ -58,10 +58,12 @@ void RecordFeed::Assign(const std::vector<AssignedPartitions>& assignment) {
       partitions_[{topic.topic, partition}] = std::move(before[{topic.topic, partition}]);
     }
   }
+  may_have_failed_ = true;
   OnTick();
 }
 
 void RecordFeed::OnTick() {
+  if (!std::exchange(may_have_failed_, false)) return;
   for (const auto& [where, source] : partitions_) {
     if (source.state != State::kFailed) continue;
     source.wait == nullptr ? WaitInLine(where) : Watch(where);
@@ -71,6 +73,7 @@ void RecordFeed::OnTick() {
 void RecordFeed::Set(const TopicPartition& where, State state) {
   Source& source = partitions_.at(where);
   source.state = state;
+  may_have_failed_ |= state == State::kFailed;
   if (state != State::kHasRecords) return;
   source.wait.reset();
   if (std::ranges::count(ready_partitions_, where) == 0) ready_partitions_.push_back(where);

@@ -63,6 +63,7 @@ class RecordFeed {
   std::map<TopicPartition, Source> partitions_;
   std::deque<TopicPartition> ready_partitions_;  // round robin; may hold stale entries
   BusyMark acquiring_;                           // or pausing for the quota
+  bool may_have_failed_ = false;  // any source; so an idle worker's tick looks at none
 };
 
 }  // namespace jangada::server::grpc_api
