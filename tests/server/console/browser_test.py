@@ -330,7 +330,8 @@ class ConsoleTest(unittest.TestCase):
             list(pool.map(lambda name: api.call("Admin/CreateTopic", name=name), names))
         api.call("Log/Produce", topic="t999", records=[{}] * 7)
 
-        self.assertEqual(self.calls_of_first_refresh(cluster, "Overview"), [["DescribeCluster", {}]])
+        self.assertEqual(self.calls_of_first_refresh(cluster, "Overview"),
+                         [["DescribeCluster", {}], ["ListQueues", {}]])
         page.expect("main", "as node 1 sees")
         page.expect("[aria-label=nodes] td", "1,000")
         self.assertLess(page.script("return document.querySelectorAll('main *').length"), 200)
