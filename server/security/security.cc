@@ -135,10 +135,13 @@ Result<std::string> Security::PrincipalOfToken(const Caller& from, std::string_v
         oidc::Grant::Refusal("node " + std::to_string(impl_->options.node_id) +
                              " trusts no identity provider; set oidc.issuer on every node"));
   }
-  const Result<std::string> user =
-      impl_->tokens.Verify(state, token, impl_->writer.WallNowMs() - age_ms);
+  const int64_t now_ms = impl_->writer.WallNowMs();
+  Result<std::string> user = impl_->tokens.Verify(state, token, now_ms - age_ms);
   if (user.ok()) return UserPrincipal(*user);
-  if (user.error().code == ErrorCode::kUnavailable) return user.error();
+  if (user.error().code == ErrorCode::kUnavailable) {
+    if (WasJustIssued(token, impl_->options.token_lifetime_ms, now_ms)) return user.error();
+    user = InvalidToken();
+  }
   return impl_->Failed(from, ClaimedUserOfToken(token), user.error());
 }
 

@@ -12,6 +12,7 @@ namespace {
 constexpr std::string_view kPrefix = "j1.";
 constexpr ScramMechanism kHash = ScramMechanism::kSha256;
 constexpr size_t kMaxTokenBytes = 512;
+constexpr int64_t kMaxLagMs = 5'000;
 
 std::string Sign(const SecurityState& state, std::string_view claims, const User* user) {
   std::string text = "token:" + std::string(claims);
@@ -25,12 +26,20 @@ std::string BytesOf(std::string_view token) {
   return FromBase64(token.substr(kPrefix.size())).value_or("");
 }
 
-Error NotValid() {
+int64_t ExpiryOf(std::string_view token) { return LoadBig<int64_t>(BytesOf(token).data()); }
+
+}  // namespace
+
+Error InvalidToken() {
   return {ErrorCode::kPermissionDenied,
           "the token is not valid, or its user has changed; log in again"};
 }
 
-}  // namespace
+bool WasJustIssued(std::string_view token, int64_t lifetime_ms, int64_t now_ms) {
+  const int64_t fresh_expiry_ms = now_ms + lifetime_ms;
+  const int64_t expiry_ms = ExpiryOf(token);
+  return expiry_ms > fresh_expiry_ms - kMaxLagMs && expiry_ms < fresh_expiry_ms + kMaxLagMs;
+}
 
 bool IsLocalToken(std::string_view token) { return token.starts_with(kPrefix); }
 
@@ -44,21 +53,21 @@ std::string IssueToken(const SecurityState& state, const User& user, int64_t exp
 
 Result<std::string> VerifyToken(const SecurityState& state, std::string_view token,
                                 int64_t now_ms) {
-  if (!token.starts_with(kPrefix) || token.size() > kMaxTokenBytes) return NotValid();
+  if (!token.starts_with(kPrefix) || token.size() > kMaxTokenBytes) return InvalidToken();
   const std::string bytes = BytesOf(token);
   ByteReader reader(bytes);
   const auto expires_at_ms = reader.Big<int64_t>();
   const auto revision = reader.Big<uint64_t>();
   const std::string_view name = reader.Sized();
   const std::string_view signature = reader.Take(DigestBytes(kHash));
-  if (!reader.AtEnd()) return NotValid();
+  if (!reader.AtEnd()) return InvalidToken();
   if (now_ms >= expires_at_ms) {
     return Error{ErrorCode::kPermissionDenied, "the token has expired; log in again"};
   }
   const User* user = state.FindUser(name);
   const std::string_view claims(bytes.data(), bytes.size() - signature.size());
   if (SecretsEqual(Sign(state, claims, user), signature) && user != nullptr) return user->name;
-  if (revision <= state.users_revision) return NotValid();
+  if (revision <= state.users_revision) return InvalidToken();
   return Error{ErrorCode::kUnavailable,
                "the token is newer than the users that this node knows; retry"};
 }
@@ -82,7 +91,7 @@ Result<std::string> TokenCache::Verify(const std::shared_ptr<const SecurityState
     TRY_ASSIGN(slot.user, VerifyToken(*state, token, now_ms));
     slot.state = state;
     slot.token = token;
-    slot.expires_at_ms = LoadBig<int64_t>(BytesOf(token).data());
+    slot.expires_at_ms = ExpiryOf(token);
   }
   return slot.user;
 }

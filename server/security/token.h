@@ -25,6 +25,14 @@ std::string IssueToken(const SecurityState& state, const User& user, int64_t exp
 /// The user's name. kPermissionDenied; kUnavailable for a token from a newer state than `state`.
 Result<std::string> VerifyToken(const SecurityState& state, std::string_view token, int64_t now_ms);
 
+/// Whether a token that lives for `lifetime_ms` was issued within seconds of `now_ms`. Only then
+/// may a node that does not know its state merely lag: an older one is from before a restore.
+/// REQUIRES: VerifyToken could read it.
+bool WasJustIssued(std::string_view token, int64_t lifetime_ms, int64_t now_ms);
+
+/// The answer that makes a client log in again.
+Error InvalidToken();
+
 /// Whose token it says it is, which proves nothing; empty if that cannot be read.
 std::string ClaimedUserOfToken(std::string_view token);
 

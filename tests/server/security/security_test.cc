@@ -11,6 +11,7 @@
 #include "server/security/credentials.h"
 #include "server/security/login_throttle.h"
 #include "server/security/security_state.h"
+#include "server/security/token.h"
 #include "server/security/worker_pool.h"
 #include "tests/storage/manual_executor.h"
 
@@ -72,6 +73,25 @@ TEST(Security, AWrongPasswordIsAnsweredLateAndCounted) {
   EXPECT_EQ(security->stats().failed_logins, 1U);
   security->workers().Stop();
   EXPECT_EQ(Login(*security, "right").error().code, ErrorCode::kThrottled);
+}
+
+TEST(Security, ATokenFromBeforeARestoreMustBeReplaced) {
+  const SecurityOptions options;
+  const auto security = *Security::Open(options);
+  security->Load(AliceMayRead());
+  SecurityState former = *AliceMayRead();  // a restore takes a new key, and counts from the start
+  former.token_key[0] = 'x';
+  former.users_revision = 10;
+  const auto answer = [&](std::chrono::seconds age) {
+    const auto issued = std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch() - age);
+    const std::string token =
+        IssueToken(former, *former.users[0], issued.count() + options.token_lifetime_ms);
+    return security->PrincipalOfToken(kAliceOverKafka, token).error().code;
+  };
+  EXPECT_EQ(answer(std::chrono::seconds(0)), ErrorCode::kUnavailable) << "this node may lag";
+  EXPECT_EQ(answer(std::chrono::seconds(60)), ErrorCode::kPermissionDenied);
+  EXPECT_EQ(answer(std::chrono::seconds(-60)), ErrorCode::kPermissionDenied) << "a clock was ahead";
 }
 
 TEST(Security, MappingRulesDoNotLockTheAdministratorOut) {
