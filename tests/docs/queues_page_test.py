@@ -28,12 +28,13 @@ class QueuesPageTest(unittest.TestCase):
         environment = os.environ | {"JANGADA_BOOTSTRAP": self.cluster.addresses(),
                                     "PATH": f"{BIN}:{os.environ['PATH']}"}
         printed = ""
-        for language, code in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGE):
+        for language, code in re.findall(r"(?ms)^```(sh|python)\n(.*?)^```$", PAGE):
             ran = subprocess.run(["bash", "-ec", code] if language == "sh" else [sys.executable, "-c", code],
                                  env=environment, capture_output=True, text=True, timeout=PATIENCE, check=False)
             self.assertEqual(ran.returncode, 0, ran.stderr)
             printed += ran.stdout
         self.assertEqual(printed.splitlines().count("nobody"), 2, printed)
+        self.assertIn(re.findall(r"(?ms)^```text\n(.*?)^```$", PAGE)[0], printed)
         self.assertIn("mail to carol@example.com", printed)
         queue = self.described("mailers")
         self.assertEqual((queue["accepted_total"], queue["dead_total"], queue["waiting"]), (4, 1, 0))
