@@ -12,4 +12,6 @@ if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)
 
   jangada_python_test(go_example_test TIMEOUT 600 LABELS docs)
   jangada_python_test(pages_test TIMEOUT 60)
+  jangada_python_test(tutorial_test FILE ../fixture/python_clients.py ARGS ${CMAKE_CURRENT_SOURCE_DIR}/tutorial_test.py
+    TIMEOUT 600 LABELS docs ENVIRONMENT JANGADA_BUILD=${CMAKE_BINARY_DIR})
 endif()
