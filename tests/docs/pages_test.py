@@ -157,6 +157,7 @@ lines' | build/release/bin/jangada produce events --key-separator "$(printf '\\t
             with self.subTest(command):
                 self.assertEqual(self.judged(f"```sh\n{command}\n```\n"), [wrong])
                 self.assertEqual(self.judged(f"Try `{command}`."), [wrong])
+                self.assertEqual(self.judged(f"  ```console\n  $ true | {command}\n  done\n  ```\n"), [wrong])
 
     def test_links_and_paths_that_lead_nowhere_are_named(self) -> None:
         page = ROOT / "docs" / "operating.md"

@@ -72,7 +72,7 @@ def split(text: str) -> list[list[str]]:
 
 
 def shell_lines(page: str) -> Iterator[tuple[int, str]]:
-    """Whole commands of the blocks marked `sh`, and lines of other blocks that begin with one of ours."""
+    """Whole commands of `sh` blocks, the `$` lines of `console` blocks, and other blocks' lines that are ours."""
     language, begun, open_text = None, 0, ""
     for number, line in enumerate(page.splitlines(), 1):
         if fence := FENCE.match(line):
@@ -91,6 +91,9 @@ def shell_lines(page: str) -> Iterator[tuple[int, str]]:
                 continue
             yield begun, open_text
             open_text = ""
+        elif language == "console":
+            if line.lstrip().startswith("$ "):
+                yield number, line.lstrip().removeprefix("$ ")
         elif language is not None and OURS.fullmatch(line.removeprefix("$ ").split(" ")[0]):
             yield number, line.removeprefix("$ ")
 
