@@ -382,6 +382,11 @@ storage:
   # Unit: bytes; default: 67108864
   cache_bytes: 67108864
 
+  # How much of what the node wrote last stays in the kernel's page cache. Older records are read
+  # from the disk. auto: 1/32 of the node's memory. 0: the kernel decides, and writes cost more.
+  # Unit: bytes; default: auto
+  page_cache_bytes: auto
+
   # How often the node reads all that it stores, slowly, to find and repair damage. 0: only on
   # `jangada node scrub`.
   # Unit: hours; default: 168

@@ -14,6 +14,7 @@
 #   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
 #   scripts/measure.sh bucket                      against MinIO: the nodes' extra CPU a GB for uploads, latency beside a
 #                                                  backlog, reads beside a plain download, memory, and a restore
+#   scripts/measure.sh page-cache                  what storage.page_cache_bytes gains a writer and costs a reader
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
 #
@@ -25,13 +26,15 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | steadiness | rolling | partitions | throughput | compaction | tls | bucket | burden) ;;
+  failover | steadiness | rolling | partitions | throughput | compaction | tls | bucket | page-cache | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
 [[ "$what" != tls ]] || what=tls_cost
+[[ "$what" != page-cache ]] || what=page_cache
 programs=(jangada jangada-server)
-[[ "$what" != steadiness && "$what" != rolling && "$what" != bucket ]] || programs+=(kafka_load)
+[[ "$what" != steadiness && "$what" != rolling && "$what" != bucket && "$what" != page_cache ]] ||
+  programs+=(kafka_load)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
 exec python3 "$ROOT/tests/bench/$what.py" "$@"

@@ -20,7 +20,7 @@ jangada_library(jangada_storage
   SOURCES checkpoint.cc damage_table.cc entry_cache.cc markers.cc timestamps.cc
     disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/parity_file.cc disk/write_behind.cc disk/zero_range.cc
     segments/direct_read_buffer.cc segments/frame.cc segments/frame_mending.cc segments/frame_replay.cc
-    segments/frame_writer.cc segments/segment_files.cc
+    segments/frame_writer.cc segments/page_cache_window.cc segments/segment_files.cc
     rocks/db/claiming_env.cc rocks/db/database_parity.cc rocks/db/deferred_rows.cc rocks/db/families.cc
     rocks/db/flush_pace.cc rocks/db/manifest_check.cc rocks/db/manifest_copy.cc rocks/db/mending_iterator.cc rocks/db/row_batch_check.cc
     rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rocks_logger.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc

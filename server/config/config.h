@@ -133,6 +133,8 @@ struct Config {
     int64_t min_free_bytes = kAuto;
     int64_t checkpoint_bytes = 64 << 20;
     int64_t cache_bytes = 64 << 20;
+    /// kAuto: 1/32 of the node's memory. 0: the kernel decides.
+    int64_t page_cache_bytes = kAuto;
     int64_t scrub_interval_hours = 168;
     int64_t erase_within_hours = 24;
   } storage;

@@ -347,6 +347,11 @@ std::vector<Option> StorageRows() {
        FIELD(storage.checkpoint_bytes), kMiB, kTiB},
       {"storage.cache_bytes", "bytes", "Recent entries kept in memory, for the whole node.",
        FIELD(storage.cache_bytes), kMiB, kTiB},
+      {"storage.page_cache_bytes", "bytes",
+       "How much of what the node wrote last stays in the kernel's page cache. Older records are "
+       "read from the disk. auto: 1/32 of the node's memory. 0: the kernel decides, and writes "
+       "cost more.",
+       FIELD(storage.page_cache_bytes), 0, kMaxInt, "auto"},
       {"storage.scrub_interval_hours", "hours",
        "How often the node reads all that it stores, slowly, to find and repair damage. 0: only "
        "on `jangada node scrub`.",

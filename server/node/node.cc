@@ -202,6 +202,9 @@ Status Node::Impl::OpenDisk() {
   options.disk_id = folder->meta().disk_id;
   options.min_free_bytes = MinFreeBytes(config);
   options.keeps_parity = true;
+  const int64_t window = config.storage.page_cache_bytes;
+  options.segments.page_cache_bytes =
+      static_cast<size_t>(window == Config::kAuto ? allowance.memory_bytes / 32 : window);
   options.write_buffer_bytes =
       std::min(options.write_buffer_bytes, static_cast<size_t>(allowance.memory_bytes / 64));
   TRY_ASSIGN(store, storage::RocksLogStore::Open(options, *writer));

@@ -27,6 +27,7 @@
 #include "storage/disk/write_behind.h"
 #include "storage/disk/zero_range.h"
 #include "storage/segments/direct_read_buffer.h"
+#include "storage/segments/page_cache_window.h"
 
 namespace jangada::storage {
 namespace {
@@ -58,7 +59,8 @@ using FilePtr = std::shared_ptr<const File>;
 
 class PosixSegmentFiles final : public SegmentFiles {
  public:
-  explicit PosixSegmentFiles(std::string folder) : folder_(std::move(folder)) {}
+  PosixSegmentFiles(std::string folder, uint64_t page_cache_bytes)
+      : folder_(std::move(folder)), window_(page_cache_bytes) {}
 
   Status Scan() {
     std::error_code error;
@@ -133,6 +135,10 @@ class PosixSegmentFiles final : public SegmentFiles {
     if (!writer_.Write(descriptor, offset, parts)) return Failed("write", segment);
     ReachCrashPoint(kCrashAfterFrameWrite);
     if (::fdatasync(file->descriptor()) != 0) return Failed("sync", segment);
+    uint64_t end = offset;
+    for (const std::string_view part : parts) end += part.size();
+    for (const SegmentRange& old : window_.Advance(segment, end)) DropCached(old);
+
     return {};
   }
 
@@ -173,10 +179,9 @@ class PosixSegmentFiles final : public SegmentFiles {
   void DropCached(const SegmentRange& range) override {
     const Result<FilePtr> file = Find(range.segment);
     if (!file.ok() || !*file) return;
-    // The kernel keeps a folio of which only a part is named.
-    constexpr uint64_t kLargestFolio = 2 << 20;
-    const uint64_t begin = range.offset / kLargestFolio * kLargestFolio;
-    const uint64_t end = (range.end / kLargestFolio + 1) * kLargestFolio;
+    constexpr uint64_t kStep = PageCacheWindow::kStepBytes;
+    const uint64_t begin = range.offset / kStep * kStep;
+    const uint64_t end = (range.end + kStep - 1) / kStep * kStep;
     ::posix_fadvise((*file)->descriptor(), static_cast<off_t>(begin),
                     static_cast<off_t>(end - begin), POSIX_FADV_DONTNEED);
   }
@@ -336,6 +341,7 @@ class PosixSegmentFiles final : public SegmentFiles {
 
   // Owned by the thread that creates.
   WriteBehind writer_;
+  PageCacheWindow window_;
   bool folder_is_durable_ = false;
   uint64_t newest_ = 0;
 
@@ -348,8 +354,9 @@ class PosixSegmentFiles final : public SegmentFiles {
 
 }  // namespace
 
-Result<std::unique_ptr<SegmentFiles>> SegmentFiles::Open(const std::string& folder) {
-  auto files = std::make_unique<PosixSegmentFiles>(folder);
+Result<std::unique_ptr<SegmentFiles>> SegmentFiles::Open(const std::string& folder,
+                                                         uint64_t page_cache_bytes) {
+  auto files = std::make_unique<PosixSegmentFiles>(folder, page_cache_bytes);
   TRY(files->Scan());
   return std::unique_ptr<SegmentFiles>(std::move(files));
 }

@@ -30,7 +30,9 @@ class SegmentFiles {
   };
 
   /// Changes nothing on the disk: `folder` is made with the first segment.
-  static Result<std::unique_ptr<SegmentFiles>> Open(const std::string& folder);
+  /// `page_cache_bytes`: see SegmentOptions.
+  static Result<std::unique_ptr<SegmentFiles>> Open(const std::string& folder,
+                                                    uint64_t page_cache_bytes = 0);
   virtual ~SegmentFiles() = default;
 
   /// Ascending.

@@ -9,6 +9,8 @@ namespace jangada::storage {
 struct SegmentOptions {
   /// The frame that brings a segment to this size is its last. Smaller on a small disk.
   size_t segment_bytes = 64 << 20;
+  /// So much of what was written last stays in the page cache. 0: the kernel decides.
+  size_t page_cache_bytes = 0;
   /// The unit in which files are cached and holes are punched.
   size_t block_bytes = 4096;
   /// A write with fewer bytes of records keeps them in its rows, where RocksDB sorts them by group.

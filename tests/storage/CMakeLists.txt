@@ -24,7 +24,7 @@ jangada_test(rocks_crash_test SOURCES rocks/crash_test.cc LIBS jangada_storage j
 jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_mem_log_store jangada_record_batch)
 jangada_test(rocks_log_store_test SOURCES rocks/rocks_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(read_errors_test SOURCES rocks/read_errors_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
-jangada_test(segments_test SOURCES segments/direct_read_buffer_test.cc segments/frames_test.cc segments/read_ahead_test.cc rocks/segment_store_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
+jangada_test(segments_test SOURCES segments/direct_read_buffer_test.cc segments/frames_test.cc segments/page_cache_window_test.cc segments/read_ahead_test.cc rocks/segment_store_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
 jangada_test(rocks_space_test SOURCES rocks/erasure_test.cc rocks/rewrite_test.cc rocks/tidying_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(store_crash_loop_test SOURCES rocks/store_crash_loop_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 

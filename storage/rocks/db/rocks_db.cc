@@ -157,7 +157,8 @@ std::string DatabaseIn(const RocksOptions& options) {
 }
 
 rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) {
-  auto segments = SegmentFiles::Open(DatabaseIn(options) + "/segments");
+  auto segments =
+      SegmentFiles::Open(DatabaseIn(options) + "/segments", options.segments.page_cache_bytes);
   if (!segments.ok()) return rocksdb::Status::IOError(segments.error().message);
   out->segments = *std::move(segments);
   if (options.keeps_parity) out->parity = std::make_shared<DatabaseParity>(DatabaseIn(options));
