@@ -131,7 +131,10 @@ class Comparison:
                       else rival_kafka.Jangada(folder, offset, programs, logs, conditions))
             clusters.enter_context(system)
             loads = EverydayLoads(system, self.figures[name], self.options)
-            loads.start({})
+            loads.start({"warm-up": folder} if name == KAFKA else {})
+            if name == KAFKA:
+                loads.warm_up("warm-up")
+                system.drop("warm-up")
             for title, load in loads.steps().items():
                 steps[title][name] = load
             if name == KAFKA and conditions.slow:
@@ -263,6 +266,8 @@ def parse_options() -> argparse.Namespace:
     add("--tls", action="store_true", help="everyday loads with logins and TLS, between nodes too")
     add("--slow", action="store_true", help="everyday loads with 1 ms between nodes, there and back, and 2 ms a sync")
     add("--loads", type=pattern, metavar="PATTERN", help="only the everyday loads whose titles match: 'Java|keyed'")
+    add("--touch-memory", action="store_true",
+        help="touch free memory before each everyday round that writes much, which makes fresh pages cheaper")
     add("--extras", action="store_true", help="also failover, start and idle processor")
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
@@ -275,8 +280,8 @@ def parse_options() -> argparse.Namespace:
         parser.error(f"--offset must be from 0 to {MOST_OFFSET}")
     if (options.only and options.extras) or (options.only in ("transactions", "queues") and options.released):
         parser.error("--only does not go with --extras, and --only transactions or queues not with --released")
-    if (options.tls or options.slow or options.loads) and options.only != "everyday":
-        parser.error("--tls, --slow and --loads need --only everyday")
+    if (options.tls or options.slow or options.loads or options.touch_memory) and options.only != "everyday":
+        parser.error("--tls, --slow, --loads and --touch-memory need --only everyday")
     if options.released and not (options.released / "jangada-server").is_file():
         parser.error(f"{options.released} has no jangada-server; give --released the folder of the programs")
     options.dir = options.dir.resolve()

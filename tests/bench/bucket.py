@@ -82,6 +82,7 @@ def spread(values: list[float], digits: int = 2) -> str:
 class Bench:
     def __init__(self, bucket: MinIO, folder: pathlib.Path, options: argparse.Namespace) -> None:
         self.bucket, self.folder, self.options = bucket, folder, options
+        self.local_rates: list[float] = []  # MB/s of the reader while the disks still hold its records
 
     def cluster(self, name: str, prefix: str | None) -> BucketCluster:
         access = NodeAccess([], {}) if prefix is None else self.bucket.for_nodes(prefix)
@@ -134,8 +135,8 @@ class Bench:
         cluster.create(HISTORY, "remote.log.copy.disable=true", partitions=PARTITIONS)
         gigabytes = fill(cluster, HISTORY, self.options.history_megabytes)
         await_rest(pids_of(cluster))
-        local_rate = report_of(load(cluster, "consume", HISTORY))["mb_per_s"]
-        say(f"read: MB/s of a Kafka reader from the disks {local_rate:.0f}")
+        self.local_rates = [report_of(load(cluster, "consume", HISTORY))["mb_per_s"]
+                            for _ in range(self.options.rounds)]
         alone = paced_p99(lambda: time.sleep(self.options.seconds))
 
         def uploaded() -> int:
@@ -166,7 +167,7 @@ class Bench:
     def read(self, cluster: BucketCluster) -> None:
         folder = f"/chunks/{cluster.json('topic', 'describe', HISTORY)['id']}/"
         keys = [key for key in self.bucket.objects(HISTORY) if folder in key]
-        plain, kafka = [], []
+        plain, kafka, downloads = [], [], []
         for _ in range(self.options.rounds):
             cluster.stop()  # which empties the caches
             cluster.start()
@@ -174,10 +175,14 @@ class Bench:
             plain.append(self.download_rate(keys))
             read = report_of(load(cluster, "consume", HISTORY))
             kafka.append(read["mb_per_s"])
-            if cluster.requests("downloaded_bytes") < read["bytes"]:
+            downloads.append(cluster.requests("downloaded_bytes") / read["bytes"])
+            if downloads[-1] < 1:
                 harness.stop_with("the reader's records did not all come from the bucket")
         say(f"read: MB/s of a Kafka reader from the bucket {spread(kafka, 0)}, of a plain download {spread(plain, 0)}; "
             f"ratio {spread([one / other for one, other in zip(kafka, plain, strict=True)])}")
+        say(f"read: MB/s of the same reader from the disks {spread(self.local_rates, 0)}; the bucket gives "
+            f"{statistics.median(kafka) / statistics.median(self.local_rates):.2f} of that; bytes downloaded for "
+            f"each one read {spread(downloads)}")
 
     def memory(self, cluster: BucketCluster) -> None:
         def mebibytes(field: str) -> float:
@@ -282,6 +287,8 @@ def main() -> None:
         parser.add_argument(name, type=int, default=default, help=f"{meaning} (default: {default})")
     parser.add_argument("--only", choices=STEPS, action="append", help="history is backlog, read and memory")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build", help="for some GB, which are removed")
+    parser.add_argument("--bucket-dir", type=pathlib.Path,
+                        help="for MinIO's objects (default: --dir); /dev/shm keeps them off the nodes' disk")
     options = parser.parse_args()
     if min(getattr(options, name[2:].replace("-", "_")) for name in sizes) < 1:
         parser.error("all sizes must be 1 or more")
@@ -289,13 +296,14 @@ def main() -> None:
     options.dir.mkdir(parents=True, exist_ok=True)
     say(f"commit {harness.commit()}, MinIO {MinIO.version}; medians and ranges of {options.rounds} rounds")
     with contextlib.ExitStack() as stack:
-        tempfile.tempdir = stack.enter_context(tempfile.TemporaryDirectory(prefix="bucket-", dir=options.dir))
+        nodes, tempfile.tempdir = (stack.enter_context(tempfile.TemporaryDirectory(prefix="bucket-", dir=folder))
+                                   for folder in (options.dir, options.bucket_dir or options.dir))
         try:
             bucket = stack.enter_context(MinIO())
         except NotInstalled as error:
             harness.stop_with(str(error))
         for step in options.only or STEPS:
-            STEPS[step](Bench(bucket, pathlib.Path(tempfile.gettempdir()), options))
+            STEPS[step](Bench(bucket, pathlib.Path(nodes), options))
 
 
 if __name__ == "__main__":

@@ -94,6 +94,10 @@ class Loads:
         self.run("create", topic, "--partitions", partitions, *words)
         self.partitions += partitions
 
+    def short_retention(self) -> tuple[object, ...]:
+        """Kafka deletes whole segments, which are 1 GiB by default."""
+        return RETENTION + (("--config", "segment.bytes", 128 << 20) if isinstance(self.system, Kafka) else ())
+
     def start(self, disks: dict[str, pathlib.Path]) -> None:
         """Starts the nodes, and creates these topics, each in its folder."""
         began = time.monotonic()
@@ -106,8 +110,8 @@ class Loads:
         self.disks = disks
         for topic in disks:
             syncs = ("--config", "flush.messages", 1) if topic == "synced" else ()
-            self.create(topic, PARTITIONS, *(() if topic == "read" else RETENTION), *syncs)
-        if isinstance(self.system, Kafka) and disks:
+            self.create(topic, PARTITIONS, *(() if topic == "read" else self.short_retention()), *syncs)
+        if isinstance(self.system, Kafka) and len(self.system.disks) > 1:
             self.system.place(disks, {topic: self.run("leaders", topic) for topic in disks})
 
     def flood(self, topic: str, *words: object) -> tuple[float, float]:
@@ -127,12 +131,12 @@ class Loads:
         report = self.run("produce", topic, *words, meanwhile=stop_when_full)
         return report["mb_per_s"], (self.cpu() - before) / (report["acknowledged"] * RECORD_BYTES / GIGA)
 
-    def warm_up(self) -> None:
+    def warm_up(self, topic: str = "memory") -> None:
         """Kafka's compiler needs gigabytes."""
         costs = self.found.setdefault("warm-up cpu", [])
         deadline = time.monotonic() + self.options.warmup_seconds
         while not Kafka.is_warm(costs) and len(costs) < self.options.warmup_gb and time.monotonic() + 1 < deadline:
-            costs.append(self.flood("memory", "--records", GIGA // RECORD_BYTES,
+            costs.append(self.flood(topic, "--records", GIGA // RECORD_BYTES,
                                     "--seconds", deadline - time.monotonic())[1])
 
     def fill(self, topic: str) -> None:

@@ -83,13 +83,16 @@ EVERYDAY_ROWS = [
     Row("the same, for each batch of 16 KB", "grpc-16 requests", RELEASED, more_is_better=True),
     Row("gRPC, batches of 250 KB, requests/s", "grpc-250 requests", RELEASED, more_is_better=True),
     Row("the same, processor, against our Kafka port, s/GB", "grpc-250 cpu", OURS, 1, their_figure="large cpu"),
-    *against_kafka("1 KiB in batches of 128 KiB", "large", 3, 0.25),
+    *against_kafka("1 KiB in batches of 128 KiB", "large", 3.5, 0.2),
     *against_kafka("Java's producer as it comes", "java", 2.5, 0.25),
-    *against_kafka("100 bytes, 1,000 keys, idempotent", "keyed", cpu=0.4),
+    *against_kafka("100 bytes, 1,000 keys, idempotent", "keyed", cpu=0.5),
     *against_kafka("text of 300 bytes, lz4", "lz4"),
     *against_kafka("text of 300 bytes, zstd", "zstd"),
     *against_kafka("1,000 partitions, keyed", "many"),
+    Row("the same, memory of a node afterwards, MiB", "many memory", KAFKA),
     *against_kafka("four readers from the start", "readers"),
+    Row("a reader that begins ten seconds behind 51 MB/s, MB/s", "lagging speed", KAFKA, more_is_better=True),
+    Row("the same, p99 of the producer meanwhile, ms", "lagging p99", KAFKA),
     *with_latency("200 records/s to a consumer", "through-200"),
     *with_latency("2,000 records/s to a consumer", "through-2000"),
     *with_latency("40 producers of 50 records/s", "slow", 0.4),
@@ -108,7 +111,8 @@ def rows_under(slow: bool) -> list[Row]:
     for row in EVERYDAY_ROWS:
         aimed = row.against == KAFKA and row.figure.endswith(" speed" if slow else " cpu")
         rows.append(dataclasses.replace(row, aim=(1 if slow else 0.5) if aimed else None))
-        if slow and row.against == KAFKA and row.figure.endswith((" speed", " p99")) and "readers" not in row.figure:
+        reads = row.figure.startswith(("readers", "lagging"))
+        if slow and row.against == KAFKA and row.figure.endswith((" speed", " p99")) and not reads:
             rows.append(dataclasses.replace(row, title="the same, against Kafka that syncs", against=SYNCING,
                                             aim=2 if aimed else None))
     return rows

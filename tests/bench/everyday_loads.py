@@ -15,10 +15,13 @@ from typing import Any
 
 from tests.bench.comparison_loads import GIGA, PARTITIONS, RECORD_BYTES, Loads
 from tests.bench.rival_kafka import Jangada, Kafka, run_tool
+from tests.fixture import harness
 
 REPLICAS = 3
 SLOW_PRODUCERS = 40
 READERS = 4
+LAG_SECONDS = 10
+LAGGED_RECORDS_A_SECOND = 50_000
 TOUCHED_SHARE = 1.5  # of a round's space: the clients take memory too, and the host takes some back meanwhile
 JAVA_RECORDS_A_SECOND = 25_000  # about; the tool knows no duration
 
@@ -67,8 +70,9 @@ class EverydayLoads(Loads):
         self.system.drop(name)
 
     def rounds(self) -> range:
-        """Those below 0 do not count: a new kind of load sets Kafka's compiler to work again."""
-        return range(-2 if isinstance(self.system, Kafka) else 0, self.options.rounds)
+        """Those below 0 do not count: a new kind of load sets Kafka's compiler to work again, and our nodes first
+        fill their window of the page cache."""
+        return range(-2 if isinstance(self.system, Kafka) else -1, self.options.rounds)
 
     def most_records(self, record_bytes: int) -> int:
         """Of one round."""
@@ -77,7 +81,7 @@ class EverydayLoads(Loads):
     def measure(self, figure: str, load: Callable[[], dict[str, float]], writes_much: bool = False) -> Rounds:
         """`load` answers its figures, and under "units" what the nodes' processor time is divided by."""
         for turn in self.rounds():
-            if writes_much and turn >= 0:
+            if writes_much and turn >= 0 and self.options.touch_memory:
                 touch_free_memory(int(TOUCHED_SHARE * self.options.space_gb * GIGA / self.options.rounds))
             before = self.cpu()
             found = load()
@@ -99,6 +103,7 @@ class EverydayLoads(Loads):
             return {"speed": report["mb_per_s"], "units": report["acknowledged"] * record_bytes / GIGA}
         with self.topic(figure, partitions) as topic:
             yield from self.measure(figure, load, writes_much=True)
+            self.note(f"{figure} memory", statistics.mean(harness.process_cost(pid)[1] for pid in self.system.pids()))
 
     def lone_records(self) -> Rounds:
         def load() -> dict[str, float]:
@@ -136,6 +141,17 @@ class EverydayLoads(Loads):
         with self.topic("readers") as topic:
             self.run("produce", topic, "--records", int(min(2, self.options.seconds / 5) * GIGA) // RECORD_BYTES)
             yield from self.measure("readers", load)
+
+    def lagging_reader(self) -> Rounds:
+        """It begins ten seconds after a producer, which goes on, and reads until it has what was there then."""
+        for turn in range(self.options.rounds):
+            with self.topic(f"lagging-{turn}") as topic, concurrent.futures.ThreadPoolExecutor(1) as pool:
+                written = pool.submit(self.run, "produce", topic, "--rate", LAGGED_RECORDS_A_SECOND,
+                                      "--seconds", LAG_SECONDS + 2, "--warmup-seconds", LAG_SECONDS)
+                time.sleep(LAG_SECONDS)
+                self.note("lagging speed", self.run("consume", topic)["mb_per_s"])
+                self.note("lagging p99", written.result()["p99_ms"])
+            yield
 
     def java(self) -> Rounds:
         records = int(JAVA_RECORDS_A_SECOND * self.options.seconds)
@@ -180,6 +196,7 @@ class EverydayLoads(Loads):
             "2,000 records/s to a consumer": lambda: self.to_a_consumer(2000),
             "slow producers": self.slow_producers,
             "readers": self.readers,
+            "a lagging reader": self.lagging_reader,
             "gRPC, single records": lambda: self.over_grpc(1, 200, 1),
             "gRPC, 16 records a batch": lambda: self.over_grpc(16, 1000, 1),
             "1,000 partitions": lambda: self.at_full_speed("many", RECORD_BYTES, ("--keys", 100_000), 1000)}
@@ -196,4 +213,4 @@ class SyncingLoads(EverydayLoads):
         return range(self.options.rounds)
 
     def steps(self) -> dict[str, Callable[[], Rounds]]:
-        return {title: load for title, load in super().steps().items() if title != "readers"}
+        return {title: load for title, load in super().steps().items() if "reader" not in title}
