@@ -18,7 +18,7 @@ target_include_directories(jangada_bucket_objects SYSTEM PUBLIC ${objects_folder
 target_link_libraries(jangada_bucket_objects PUBLIC ${Protobuf_LIBRARIES})
 
 jangada_library(jangada_bucket
-  SOURCES block.cc bucket.cc bucket_state.cc chunk.cc chunk_index.cc chunk_reader.cc commit_watermark.cc envelope.cc keys.cc
-    range_cache.cc upload_limiter.cc
+  SOURCES block.cc bucket.cc bucket_state.cc chunk.cc chunk_index.cc chunk_reader.cc commit_watermark.cc envelope.cc
+    failed_reads.cc keys.cc range_cache.cc read_ahead_sizer.cc upload_limiter.cc
   PUBLIC jangada_cluster jangada_storage jangada_workers
   PRIVATE jangada_bucket_objects)

@@ -18,7 +18,8 @@ namespace jangada::server::bucket {
 
 /// The sizes that no option sets. The simulator makes them small.
 struct Tuning {
-  size_t block_bytes = 4 << 20;
+  /// A fetch of the usual 1 MiB takes a whole block, so the cache need not keep it for the next.
+  size_t block_bytes = 1 << 20;
   size_t page_extents = 32;
   size_t tail_bytes = 32 << 20;
   size_t upload_bytes = 128 << 20;  // of the chunks under way

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
 #include <utility>
 
 #include "base/posted_to.h"
@@ -12,7 +13,8 @@
 namespace jangada::server::bucket {
 namespace {
 
-constexpr size_t kBlocksAhead = 3;
+/// Blocks that are read ahead share a request until it has this size.
+constexpr size_t kDownloadBytes = 3'500'000;
 constexpr int64_t kAnyTime = std::numeric_limits<int64_t>::min();
 
 RemoteRecords RecordsFrom(const std::vector<raft::Entry>& block, const Footer& footer,
@@ -46,6 +48,16 @@ struct ChunkReader::Search {
   int64_t offset = 0;
   Predicate wanted;
   Found done;
+};
+
+struct ChunkReader::Request {
+  RemoteLogPtr log;
+  int64_t offset = 0;
+  size_t max_bytes = 0;
+  RemoteReader reader;
+  Callback<Result<RemoteRecords>> done;  // empty once it is answered
+  Executor::TimerId timer = 0;
+  size_t blocks_in_download = 1;  // of those that are read ahead
 };
 
 void ChunkReader::FindChunk(RemoteLogPtr log, int64_t offset, Predicate wanted, Executor& reply_to,
@@ -161,56 +173,88 @@ void ChunkReader::SeekTime(RemoteLogPtr log, int64_t offset, int64_t timestamp_m
 }
 
 void ChunkReader::Read(RemoteLogPtr log, int64_t offset, size_t max_bytes, int64_t wait_us,
-                       Executor& reply_to, Callback<Result<RemoteRecords>> done) {
-  struct Answer {
-    Callback<Result<RemoteRecords>> done;  // empty once it is given
-    Executor::TimerId timer = 0;
-  };
-  auto answer = std::make_shared<Answer>(Answer{PostedTo(reply_to, std::move(done))});
-  executor_.Post([this, log = std::move(log), offset, max_bytes, wait_us, answer] {
-    const auto give = [this, answer](Result<RemoteRecords> records) {
-      executor_.Cancel(answer->timer);
-      if (answer->done) std::exchange(answer->done, nullptr)(std::move(records));
-    };
-    ReadAt(log, offset, max_bytes, give);
-    if (!answer->done || wait_us == kNoDeadline) return;
-    const auto time_up = [give] { give(RemoteRecords{.is_pending = true}); };
+                       Executor& reply_to, Callback<Result<RemoteRecords>> done,
+                       RemoteReader reader) {
+  auto request = std::make_shared<Request>(Request{
+      std::move(log), offset, max_bytes, std::move(reader), PostedTo(reply_to, std::move(done))});
+  executor_.Post([this, request, wait_us] {
+    FindBlock(request->log, request->offset, kAnyTime,
+              [this, request](const Result<std::optional<Place>>& found) {
+                if (!found.ok()) return Answer(*request, found.error());
+                const std::optional<Place>& place = *found;
+                place ? ReadBlock(request, *place) : Answer(*request, RemoteRecords());
+              });
+    if (!request->done || wait_us == kNoDeadline) return;
+    const auto time_up = [this, request] { Answer(*request, RemoteRecords{.is_pending = true}); };
     if (wait_us == 0) return time_up();
-    answer->timer = executor_.After(wait_us, time_up);
+    request->timer = executor_.After(wait_us, time_up);
   });
 }
 
-void ChunkReader::ReadAt(const RemoteLogPtr& log, int64_t offset, size_t max_bytes,
-                         Callback<Result<RemoteRecords>> done) {
-  auto on_placed = [this, log, offset, max_bytes,
-                    done = std::move(done)](const Result<std::optional<Place>>& found) mutable {
-    if (!found.ok()) return done(found.error());
-    const std::optional<Place>& place = *found;
-    if (!place) return done(RemoteRecords());
-    const std::vector<Footer::Block>& blocks = place->footer->footer.blocks;
-    auto on_block = [footer = place->footer, offset, max_bytes,
-                     done = std::move(done)](const Result<RangeCache::RangePtr>& block) mutable {
-      if (!block.ok()) return done(block.error());
-      done(RecordsFrom((*block)->entries, footer->footer, offset, max_bytes));
-    };
-    cache_.ReadBlock(ChunkKey(log->folder, place->chunk.id), blocks[place->block],
-                     std::move(on_block));
-    // A search asks for single batches, and does not go on.
-    if (max_bytes > 1) ReadAhead(log, *place, kBlocksAhead);
-  };
-  FindBlock(log, offset, kAnyTime, std::move(on_placed));
+void ChunkReader::ReadBlock(const RequestPtr& request, const Place& place) {
+  const std::string key = ChunkKey(request->log->folder, place.chunk.id);
+  if (quotas::DownloadGate* const gate = request->reader.gate.get()) {
+    const auto bytes = static_cast<size_t>(place.listed().bytes);
+    if (!cache_.MustDownload(key, place.listed())) {
+      gate->NoteShared(bytes);
+    } else if (!gate->AdmitNeeded(bytes, executor_.NowUs())) {
+      return Answer(*request, RemoteRecords{.is_pending = true, .is_deferred = true});
+    }
+  }
+  cache_.ReadBlock(
+      key, place.listed(), [this, request, place](const Result<RangeCache::RangePtr>& block) {
+        block.ok() ? OnBlock(request, place, **block) : Answer(*request, block.error());
+      });
 }
 
-void ChunkReader::ReadAhead(const RemoteLogPtr& log, const Place& place, size_t blocks) {
-  if (blocks == 0 || !cache_.has_room()) return;
-  FindBlock(log, place.footer->footer.blocks[place.block].end_offset, kAnyTime,
-            [this, log, blocks](const Result<std::optional<Place>>& found) {
-              const std::optional<Place> next = found.ok() ? *found : std::nullopt;
-              if (!next) return;
-              cache_.ReadBlock(ChunkKey(log->folder, next->chunk.id),
-                               next->footer->footer.blocks[next->block], nullptr);
-              ReadAhead(log, *next, blocks - 1);
-            });
+void ChunkReader::OnBlock(const RequestPtr& request, const Place& place,
+                          const RangeCache::Range& block) {
+  // The block stays unread for the request that follows this one.
+  const CancellationToken* const abandoned = request->reader.abandoned.get();
+  if (!request->done || (abandoned != nullptr && abandoned->cancelled())) {
+    return Answer(*request, RemoteRecords{.is_pending = true});
+  }
+  const std::string& folder = request->log->folder;
+  RemoteRecords records =
+      RecordsFrom(block.entries, place.footer->footer, request->offset, request->max_bytes);
+  const int64_t end = records.entries.empty() ? request->offset : EndOf(records.entries.back());
+  const bool finishes = records.entries.empty() || end == EndOf(block.entries.back());
+  const size_t ahead =
+      read_ahead_.BlocksAfter({folder, request->offset, end, finishes}, executor_.NowUs());
+  cache_.SetUnread(ChunkKey(folder, place.chunk.id), place.listed(), ahead > 0 && !finishes);
+  Answer(*request, std::move(records));
+  request->blocks_in_download = (ahead + 1) / 2;
+  // A search asks for single batches, and soon ends.
+  if (request->max_bytes > 1) ReadAhead(request, place, ahead);
+}
+
+void ChunkReader::ReadAhead(const RequestPtr& request, const Place& after, size_t blocks) {
+  if (blocks == 0 || !cache_.HasRoomAhead()) return;
+  auto on_found = [this, request, blocks](const Result<std::optional<Place>>& found) {
+    const std::optional<Place> next = found.ok() ? *found : std::nullopt;
+    if (!next) return;
+    const std::string key = ChunkKey(request->log->folder, next->chunk.id);
+    const std::span<const Footer::Block> rest =
+        std::span(next->footer->footer.blocks).subspan(next->block);
+    size_t count = 0;
+    size_t bytes = 0;
+    while (count < std::min(rest.size(), request->blocks_in_download) && bytes < kDownloadBytes &&
+           cache_.MustDownload(key, rest[count])) {
+      bytes += static_cast<size_t>(rest[count++].bytes);
+    }
+    if (count > 0) {
+      quotas::DownloadGate* const gate = request->reader.gate.get();
+      if (gate != nullptr && !gate->AdmitAhead(bytes, executor_.NowUs())) return;
+      cache_.ReadAhead(key, rest.first(count));
+    }
+    ReadAhead(request, *next, blocks - 1);
+  };
+  FindBlock(request->log, after.listed().end_offset, kAnyTime, std::move(on_found));
+}
+
+void ChunkReader::Answer(Request& request, Result<RemoteRecords> records) {
+  executor_.Cancel(request.timer);
+  if (request.done) std::exchange(request.done, nullptr)(std::move(records));
 }
 
 }  // namespace jangada::server::bucket

@@ -12,7 +12,10 @@
 #include <string>
 #include <vector>
 
+#include "base/cancellation_token.h"
 #include "server/bucket/range_cache.h"
+#include "server/bucket/read_ahead_sizer.h"
+#include "server/quotas/download_gate.h"
 
 namespace jangada::server::bucket {
 
@@ -27,7 +30,14 @@ struct RemoteRecords {
   /// From the first that ends after the offset on. Empty: the chunks have none, or `is_pending`.
   std::vector<raft::Entry> entries = {};
   std::vector<storage::AbortedTransaction> aborted = {};  // that reach into them
-  bool is_pending = false;  // the time was up first; the download goes on
+  bool is_pending = false;   // the time was up first, and the download goes on; or `is_deferred`
+  bool is_deferred = false;  // the reader's gate has not admitted the download
+};
+
+/// The client for whom records are read. Both may be null.
+struct RemoteReader {
+  std::shared_ptr<quotas::DownloadGate> gate = {};
+  std::shared_ptr<const CancellationToken> abandoned = {};
 };
 
 /// The place at which an index ends once it is truncated.
@@ -60,18 +70,21 @@ class ChunkReader {
   /// At most `max_bytes` of one block, but one entry at least. With a `wait_us` of 0 it answers
   /// what is cached.
   void Read(RemoteLogPtr log, int64_t offset, size_t max_bytes, int64_t wait_us, Executor& reply_to,
-            Callback<Result<RemoteRecords>> done);
+            Callback<Result<RemoteRecords>> done, RemoteReader reader = {});
 
   size_t cache_bytes() const { return cache_.bytes(); }
 
  private:
   struct Search;
+  struct Request;
   /// A block, and the chunk that it is in.
   struct Place {
     Extent chunk;
     RangeCache::RangePtr footer;
     size_t block = 0;
+    const Footer::Block& listed() const { return footer->footer.blocks[block]; }
   };
+  using RequestPtr = std::shared_ptr<Request>;
   using Found = Callback<Result<std::optional<Extent>>>;
   using Placed = Callback<Result<std::optional<Place>>>;
 
@@ -79,12 +92,14 @@ class ChunkReader {
   void DescendToCut(const RemoteLogPtr& log, const std::vector<Extent>& extents, int64_t offset,
                     IndexCut cut, Callback<Result<IndexCut>> done);
   void FindBlock(const RemoteLogPtr& log, int64_t offset, int64_t timestamp_ms, Placed done);
-  void ReadAt(const RemoteLogPtr& log, int64_t offset, size_t max_bytes,
-              Callback<Result<RemoteRecords>> done);
-  void ReadAhead(const RemoteLogPtr& log, const Place& place, size_t blocks);
+  void ReadBlock(const RequestPtr& request, const Place& place);
+  void OnBlock(const RequestPtr& request, const Place& place, const RangeCache::Range& block);
+  void ReadAhead(const RequestPtr& request, const Place& after, size_t blocks);
+  void Answer(Request& request, Result<RemoteRecords> records);
 
   Executor& executor_;
   RangeCache cache_;
+  ReadAheadSizer read_ahead_;
 };
 
 }  // namespace jangada::server::bucket

@@ -16,6 +16,7 @@ constexpr int64_t kCatchUpUs = 500'000;
 constexpr int64_t kLongestFollowerWaitUs = 1'000'000;
 
 constexpr int64_t kBucketPatienceUs = 5'000'000;  // see FetchRequest::awaits_bucket
+constexpr int64_t kAskGateAgainUs = 250'000;
 
 size_t PayloadBytes(const std::vector<raft::Entry>& entries) {
   size_t bytes = 0;
@@ -54,6 +55,7 @@ void Fetcher::Read(FetchRequest request, Done done) {
               .abandoned = std::move(request.abandoned),
               .read_committed = request.read_committed,
               .awaits_bucket = request.awaits_bucket,
+              .downloads = std::move(request.downloads),
               .done = std::move(done),
               .follower_log = request.follower_may_serve ? std::optional(replica_.log_generation())
                                                          : std::nullopt});
@@ -208,13 +210,25 @@ void Fetcher::StartRemoteFetch(Fetch fetch) {
                           (fetch.awaits_bucket ? kBucketPatienceUs : 0);
   const int64_t offset = fetch.offset;
   const size_t max_bytes = fetch.max_bytes;
+  bucket::RemoteReader reader{fetch.downloads, fetch.abandoned};
   TieredLog(core_).ReadRemote(
       offset, max_bytes, wait_us,
       [this, lifetime = core_.lifetime().watch(), end = state_.chunks().index().end_offset,
        fetch = std::move(fetch)](Result<bucket::RemoteRecords> read) mutable {
         if (lifetime.has_ended()) return fetch.done(PartitionClosed());
         OnRemoteRead(std::move(fetch), std::move(read), end);
-      });
+      },
+      std::move(reader));
+}
+
+void Fetcher::RetryRemoteFetch(Fetch fetch) {
+  const int64_t pause_us = std::min(kAskGateAgainUs, fetch.deadline_us - core_.executor().NowUs());
+  core_.executor().After(std::max<int64_t>(pause_us, 0), [this, lifetime = core_.lifetime().watch(),
+                                                          fetch = std::move(fetch)]() mutable {
+    if (lifetime.has_ended()) return fetch.done(PartitionClosed());
+    if (fetch.IsAbandoned()) return fetch.done(FetchCancelled());
+    StartFetch(std::move(fetch));
+  });
 }
 
 /// A failure is never "out of range": a consumer would begin anew, and skip the records.
@@ -227,7 +241,10 @@ void Fetcher::OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int6
   }
   if (!read.ok()) return fetch.done(replica_.IsReadyLeader() ? read.error() : AskTheLeader());
   std::vector<raft::Entry>& entries = read->entries;
-  if (read->is_pending && fetch.awaits_bucket) {
+  if (read->is_deferred && core_.executor().NowUs() < fetch.deadline_us) {
+    return RetryRemoteFetch(std::move(fetch));
+  }
+  if (read->is_pending && !read->is_deferred && fetch.awaits_bucket) {
     return fetch.done(Error{ErrorCode::kUnavailable, "the bucket is slow to answer; try again"});
   }
   // The topic was compacted once, and has no record here.

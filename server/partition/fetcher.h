@@ -59,6 +59,7 @@ class Fetcher {
     std::shared_ptr<const CancellationToken> abandoned;
     bool read_committed = false;
     bool awaits_bucket = true;
+    std::shared_ptr<quotas::DownloadGate> downloads;
     Done done;
     /// Where a follower may serve: Replica::log_generation() when the fetch came.
     std::optional<uint64_t> follower_log = {};
@@ -81,6 +82,7 @@ class Fetcher {
   void StartFetchBeyondEnd(Fetch fetch);
   void StartRemoteFetch(Fetch fetch);
   void OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int64_t chunks_end);
+  void RetryRemoteFetch(Fetch fetch);
   void OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read);
   FetchResult ResultOf(const Fetch& fetch, const std::vector<raft::Entry>& entries);
   void AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries);

@@ -12,6 +12,7 @@
 #include "base/uuid.h"
 #include "server/cluster/partition_view.h"
 #include "server/cluster/producer_identity.h"
+#include "server/quotas/download_gate.h"
 
 namespace jangada::server {
 
@@ -75,6 +76,9 @@ struct FetchRequest {
   /// it is kUnavailable, as is a bucket that fails. False: at that time the answer is empty, and a
   /// failure is kIoError. The download goes on in both cases.
   bool awaits_bucket = true;
+  /// If it is given: while it admits no download the fetch waits, and at `max_wait_us` the answer
+  /// is empty.
+  std::shared_ptr<quotas::DownloadGate> downloads = {};
 };
 
 struct FetchedBatch {

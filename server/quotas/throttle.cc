@@ -131,17 +131,35 @@ Receipt Throttle::Charge(Direction direction, const Client& client, size_t bytes
   Account* account = AccountOf(direction, client, now_us);
   if (account == nullptr) return {};
   Receipt receipt{.earlier_debt_us = account->DebtUs()};
+  const size_t prepaid = std::min(bytes, account->prepaid_bytes);
   const bool is_small = direction == Direction::kFetch &&
                         receipt.earlier_debt_us > kMaxFetchDebtUs &&
-                        account->TakeSmall(bytes, now_us);
+                        account->TakeSmall(bytes - prepaid, now_us);
   receipt.charged = is_small || receipt.earlier_debt_us <= max_debt_us;
   if (receipt.charged) {
-    account->bytes += bytes;
-    account->credit_bytes -= static_cast<double>(bytes);
+    account->prepaid_bytes -= prepaid;
+    account->bytes += bytes - prepaid;
+    account->credit_bytes -= static_cast<double>(bytes - prepaid);
   }
   receipt.debt_us = account->DebtUs();
   if (receipt.debt_us > 0) NoteDebt(direction, receipt, *account, now_us);
   return is_small ? Receipt() : receipt;
+}
+
+bool Throttle::ChargeDownload(const Client& client, size_t bytes, int64_t now_us,
+                              int64_t max_debt_us) {
+  if (!HasQuotas(Direction::kFetch)) return true;
+  const std::lock_guard lock(mutex_);
+  Account* account = AccountOf(Direction::kFetch, client, now_us);
+  if (account == nullptr) return true;
+  Receipt receipt{.earlier_debt_us = account->DebtUs()};
+  if (receipt.earlier_debt_us > max_debt_us) return false;
+  account->prepaid_bytes = std::min(account->prepaid_bytes + bytes, kMaxPrepaidBytes);
+  account->bytes += bytes;
+  account->credit_bytes -= static_cast<double>(bytes);
+  receipt.debt_us = account->DebtUs();
+  if (receipt.debt_us > 0) NoteDebt(Direction::kFetch, receipt, *account, now_us);
+  return true;
 }
 
 void Throttle::NoteDebt(Direction direction, const Receipt& receipt, Account& account,

@@ -36,6 +36,8 @@ inline constexpr int kSmallFetchParts = 4;
 /// A reader pauses so long at most, so that it does not take the node for dead.
 inline constexpr int64_t kMaxFetchPauseUs = 5'000'000;
 static_assert(kMaxFetchPauseUs > kMaxFetchDebtUs + kFetchShareUs, "most pauses pay the debt");
+/// An account remembers so many downloaded bytes that it has paid for, and has not been sent yet.
+inline constexpr size_t kMaxPrepaidBytes = 64 << 20;
 /// Of each direction. Beyond it the further clients of each user share one account, and beyond
 /// twice as many those of each default quota do.
 inline constexpr size_t kMaxAccounts = 10'000;
@@ -80,6 +82,11 @@ class Throttle {
   Receipt Charge(Direction direction, const Client& client, size_t bytes, int64_t now_us,
                  int64_t max_debt_us = kMaxDebtUs);
 
+  /// Charges a download from the bucket to the client's quota of fetches, unless the account owes
+  /// more than `max_debt_us`. As many bytes of later answers are then paid for, so a reader is
+  /// charged the greater of the bytes delivered and downloaded.
+  bool ChargeDownload(const Client& client, size_t bytes, int64_t now_us, int64_t max_debt_us);
+
   QuotaStats Stats(int64_t now_us) const;
 
  private:
@@ -95,7 +102,9 @@ class Throttle {
     double credit_bytes = 0;  // at updated_us
     int64_t updated_us = 0;
     int64_t small_paid_until_us = 0;  // when the small answers so far will have had their part
+    size_t prepaid_bytes = 0;         // see ChargeDownload
     uint64_t bytes = 0;
+
     int64_t throttled_us = 0;  // 0: it was never in debt, and the next two mean nothing
     int64_t debt_began_us = 0;
     int64_t debt_ends_us = 0;

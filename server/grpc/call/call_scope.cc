@@ -17,6 +17,7 @@ bool IsSet(const grpc::CallbackServerContext& context, const char* key) {
 void CallScope::SetCaller(const Admission& admission) {
   if (admission.anonymous()) anonymous_client = admission.caller().host;
   owner = admission.owner();
+  client_id = admission.client_id();
   turn = admission.turn();
 }
 
@@ -24,6 +25,7 @@ void CallScope::MarkForwarded(grpc::ClientContext* context) const {
   context->AddMetadata(kForwardedKey, "1");
   if (anonymous_client) context->AddMetadata(kClientKey, *anonymous_client);
   if (!owner.empty()) context->AddMetadata(kOwnerKey, owner);
+  if (!client_id.empty()) context->AddMetadata(kClientIdKey, client_id);
 }
 
 TimePoint DeadlineOf(const grpc::CallbackServerContext& context, int64_t limit_us) {

@@ -21,7 +21,7 @@ inline constexpr char kAuthorizationKey[] = "authorization";
 inline constexpr char kClientKey[] = "jangada-client";
 /// From a node: the user for whom it calls, who owns the groups and ids that the call creates.
 inline constexpr char kOwnerKey[] = "jangada-owner-bin";
-/// From a client: the name by which quotas know it.
+/// From a client: the name by which quotas know it. A node passes it on.
 inline constexpr char kClientIdKey[] = "jangada-client-id";
 
 class Admission;
@@ -33,8 +33,9 @@ struct CallScope {
   std::shared_ptr<CancellationToken> cancellation;
   /// The host of a client without a name: another node applies its own rules to such a call.
   std::optional<std::string> anonymous_client = std::nullopt;
-  std::string owner = {};  // see Admission::owner
-  CallerKey turn = 0;      // at the workers
+  std::string owner = {};      // see Admission::owner
+  std::string client_id = {};  // see kClientIdKey
+  CallerKey turn = 0;          // at the workers
 
   void SetCaller(const Admission& admission);
   /// Marks a call to another node as made for this one.

@@ -222,7 +222,8 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
                              .max_bytes = pacer_.LimitFetch(max_bytes),
                              .min_bytes = 1,
                              .max_wait_us = kConsumePollUs,
-                             .topic_id = cursor->topic_id};
+                             .topic_id = cursor->topic_id,
+                             .downloads = pacer_.GateOfDownloads()};
   shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,
                            [self = shared_from_this(), i](Result<FetchResult> result) {
                              self->OnFetched(i, std::move(result));

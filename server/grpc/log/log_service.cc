@@ -115,7 +115,8 @@ struct FetchCall {
                                .max_bytes = *FetchBytesOf("max_bytes", request->max_bytes()),
                                .min_bytes = static_cast<size_t>(request->min_bytes()),
                                .max_wait_us = wait_us,
-                               .topic_id = *TopicIdFrom(request->topic_id())};
+                               .topic_id = *TopicIdFrom(request->topic_id()),
+                               .downloads = Pacer().GateOfDownloads()};
     fetch.max_bytes = Pacer().LimitFetch(fetch.max_bytes);
     fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
     call->forwarding().Fetch(std::move(fetch), request->isolation(), call->scope(),

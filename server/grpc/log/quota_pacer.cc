@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/quotas/fetch_downloads.h"
+
 namespace jangada::server::grpc_api {
 
 int64_t QuotaNowUs() {
@@ -32,6 +34,16 @@ int64_t QuotaPacer::DebtUs() const { return Balance().value_or(quotas::Balance()
 size_t QuotaPacer::LimitFetch(size_t wanted) const {
   const std::optional<quotas::Balance> balance = Balance();
   return balance ? std::min(wanted, std::max<size_t>(balance->fetch_bytes, 1)) : wanted;
+}
+
+std::shared_ptr<quotas::DownloadGate> QuotaPacer::GateOfDownloads() const {
+  quotas::Throttle* const throttle = shared_->options.throttle;
+  if (throttle == nullptr || !throttle->HasQuotas(direction_)) return nullptr;
+  // The owner is the client's user also where another node has passed the call on.
+  const std::string_view owner = admission_->owner();
+  return std::make_shared<quotas::FetchDownloads>(
+      throttle,
+      quotas::Client{owner.empty() ? security::kAnonymous : owner, admission_->client_id()});
 }
 
 QuotaPause QuotaPacer::PauseFor(int64_t pause_us) const {

@@ -1,16 +1,19 @@
 // QuotaPacer: applies its client's quota to one call: it charges the bytes, and waits out the
 // pauses. Bytes are charged once, at the node that the client talks to, which alone
-// knows its name; to a call that a node has forwarded no quota applies. Any thread.
+// knows its name; to a call that a node has forwarded no quota applies. Only downloads from the
+// bucket are charged where they happen. Any thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "base/callback.h"
 #include "base/cancellation_token.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/service_context.h"
+#include "server/quotas/download_gate.h"
 #include "server/quotas/throttle.h"
 
 namespace jangada::server::grpc_api {
@@ -37,6 +40,8 @@ class QuotaPacer {
   int64_t DebtUs() const;
   /// As much of `wanted` as one fetch may ask for now; at least 1.
   size_t LimitFetch(size_t wanted) const;
+  /// For one fetch; null if there are no quotas.
+  std::shared_ptr<quotas::DownloadGate> GateOfDownloads() const;
 
   QuotaPause PauseFor(int64_t pause_us) const;
   /// 0 also when the client has gone, or the node stops.

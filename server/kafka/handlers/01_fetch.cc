@@ -5,7 +5,8 @@
 // last stable offset, and the aborted transactions among the batches are named. From v13 on topics
 // are named by id. A reader that names its rack (from v11 on) reads from a replica there:
 // nearest_replica.h. The cluster's own topics are read as empty ones. An answer that would be empty
-// for want of a download waits whatever min_bytes says, and then is an error that clients retry.
+// for want of a download waits whatever min_bytes says, half a second at least, and then is an
+// error that clients retry.
 #include "server/kafka/handlers/fetch_work.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/throttling.h"
@@ -16,8 +17,8 @@ void HandleFetch(Call<FetchRequest> call) {
   if (call.request.session_id != 0 && call.request.session_epoch > 0) {
     return call.Answer({.error_code = Code::kFetchSessionIdNotFound});
   }
-  ApplyQuota(call);
-  std::make_shared<FetchWork>(std::move(call))->Start();
+  std::shared_ptr<quotas::FetchDownloads> downloads = ApplyQuota(call);
+  std::make_shared<FetchWork>(std::move(call), std::move(downloads))->Start();
 }
 
 }  // namespace jangada::server::kafka

@@ -17,6 +17,9 @@ constexpr int16_t kFirstWithIds = 13;
 constexpr size_t kWaitReadBytes = 1 << 20;
 /// A client that gets no records for want of room is asked to wait so long (KIP-219).
 constexpr int32_t kNoRoomPauseMs = 100;
+/// A download is awaited so long at least, as with Kafka's remote.fetch.max.wait.ms. The error that
+/// follows makes clients pause about as long.
+constexpr int64_t kDownloadWaitUs = 500'000;
 
 }  // namespace
 
@@ -147,7 +150,8 @@ std::vector<PartitionFetch> FetchWork::PlanRound() {
                       .read_committed = read_committed_,
                       .follower_may_serve = part.route.follower_may_serve,
                       .nearer = first_round_ ? part.route.nearer : std::vector<NodeId>(),
-                      .awaits_bucket = false},
+                      .awaits_bucket = false,
+                      .downloads = downloads_},
                      [work = shared_from_this(), index](Result<FetchResult> result) {
                        work->OnRead(index, std::move(result));
                      }});
@@ -168,13 +172,18 @@ void FetchWork::OnRead(size_t index, Result<FetchResult> result) {
 }
 
 void FetchWork::AfterReading() {
-  const int64_t left_us = deadline_us_ - call_.shared().NowUs();
+  const int64_t now_us = call_.shared().NowUs();
+  int64_t left_us = 0;
   bool wait = false;
   {
     const std::lock_guard lock(mutex_);
     // The answer must not be empty only because a download has not ended.
-    if (std::ranges::any_of(parts_, &Part::is_downloading))
-      min_bytes_ = std::max<size_t>(min_bytes_, 1);
+    if (bytes_ == 0 && std::ranges::any_of(parts_, &Part::is_downloading)) {
+      min_bytes_ = 1;
+      deadline_us_ = std::max(deadline_us_, now_us + kDownloadWaitUs);
+    }
+    left_us = deadline_us_ - now_us;
+
     wait = !urgent_ && bytes_ < min_bytes_ && left_us > 0;
     share_.ShrinkTo(bytes_);
   }
@@ -190,6 +199,7 @@ void FetchWork::Wait(int64_t left_us) {
   {
     const std::lock_guard lock(mutex_);
     const uint64_t wait = ++wait_;
+    downloads_->BeginRound();
     waiters_ = std::make_shared<CancellationToken>(call_.gone());
     // Of what is missing one partition at least will get this share or more.
     const size_t share = (min_bytes_ - bytes_ + parts_.size() - 1) / parts_.size();
@@ -205,7 +215,8 @@ void FetchWork::Wait(int64_t left_us) {
             .abandoned = waiters_,
             .read_committed = read_committed_,
             .follower_may_serve = part.route.follower_may_serve,
-            .awaits_bucket = false},
+            .awaits_bucket = false,
+            .downloads = downloads_},
            [work = shared_from_this(), wait, index = asks.size()](Result<FetchResult> result) {
              work->OnWaited(wait, index, std::move(result));
            }});

@@ -15,12 +15,14 @@
 #include "server/kafka/call.h"
 #include "server/kafka/handlers/nearest_replica.h"
 #include "server/kafka/protocol/messages/01_fetch.h"
+#include "server/quotas/fetch_downloads.h"
 
 namespace jangada::server::kafka {
 
 class FetchWork : public std::enable_shared_from_this<FetchWork> {
  public:
-  explicit FetchWork(Call<FetchRequest> call) : call_(std::move(call)) {}
+  FetchWork(Call<FetchRequest> call, std::shared_ptr<quotas::FetchDownloads> downloads)
+      : call_(std::move(call)), downloads_(std::move(downloads)) {}
 
   void Start();
 
@@ -62,6 +64,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void NameLeaders();
 
   Call<FetchRequest> call_;
+  const std::shared_ptr<quotas::FetchDownloads> downloads_;
   int64_t deadline_us_ = 0;
   size_t max_bytes_ = 0;
   size_t min_bytes_ = 0;

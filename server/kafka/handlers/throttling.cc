@@ -39,23 +39,29 @@ void ApplyQuota(Call<ProduceRequest>& call) {
   });
 }
 
-void ApplyQuota(Call<FetchRequest>& call) {
+std::shared_ptr<quotas::FetchDownloads> ApplyQuota(Call<FetchRequest>& call) {
   HandlerContext& shared = call.shared();
   quotas::Throttle* const throttle = shared.options.throttle;
-  if (throttle == nullptr || !throttle->HasQuotas(Direction::kFetch)) return;
   const std::shared_ptr<const security::Caller>& caller = call.connection().caller();
+  const quotas::Client client{caller->principal, call.client_id()};
+  auto downloads = std::make_shared<quotas::FetchDownloads>(throttle, client);
+  if (throttle == nullptr || !throttle->HasQuotas(Direction::kFetch)) return downloads;
   const std::optional<quotas::Balance> balance =
-      throttle->BalanceOf(Direction::kFetch, {caller->principal, call.client_id()}, shared.NowUs());
-  if (!balance) return;
+      throttle->BalanceOf(Direction::kFetch, client, shared.NowUs());
+  if (!balance) return downloads;
   call.request.max_bytes =
       std::min(call.request.max_bytes, static_cast<int32_t>(balance->fetch_bytes));
   // The answer may come on any thread, and others may have used the account meanwhile.
-  call.BeforeAnswer([&shared, throttle, connection = call.connection().shared_from_this(),
+  call.BeforeAnswer([&shared, throttle, downloads,
+                     connection = call.connection().shared_from_this(),
                      principal = caller->principal,
                      client_id = call.client_id()](const FetchRequest&, FetchResponse& response) {
-    const quotas::Receipt receipt =
-        throttle->Charge(Direction::kFetch, {principal, client_id}, RecordBytesOf(response),
-                         shared.NowUs(), quotas::kMaxFetchDebtUs);
+    const size_t bytes = RecordBytesOf(response);
+    quotas::Receipt receipt = throttle->Charge(Direction::kFetch, {principal, client_id}, bytes,
+                                               shared.NowUs(), quotas::kMaxFetchDebtUs);
+    if (bytes == 0 && downloads->was_throttled()) {
+      receipt = {.charged = false, .debt_us = quotas::kFetchShareUs};
+    }
     // As Kafka's: some clients take a partition without records before its end for a gap.
     if (!receipt.charged) response.topics.clear();
     if (receipt.debt_us == 0) return;
@@ -63,6 +69,7 @@ void ApplyQuota(Call<FetchRequest>& call) {
     connection->Mute(pause_us);
     response.throttle_time_ms = std::max(response.throttle_time_ms, quotas::ToMillis(pause_us));
   });
+  return downloads;
 }
 
 }  // namespace jangada::server::kafka

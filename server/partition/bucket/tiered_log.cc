@@ -64,12 +64,13 @@ Result<bucket::RemoteLogPtr> TieredLog::Remote() const {
 }
 
 void TieredLog::ReadRemote(int64_t offset, size_t max_bytes, int64_t wait_us,
-                           Callback<Result<RemoteRecords>> done) const {
+                           Callback<Result<RemoteRecords>> done,
+                           bucket::RemoteReader reader) const {
   done = NotingTrouble(std::move(done));
   Result<bucket::RemoteLogPtr> log = Remote();
   if (!log.ok()) return done(log.error());
   core_.options().bucket->reader().Read(*std::move(log), offset, max_bytes, wait_us,
-                                        core_.executor(), std::move(done));
+                                        core_.executor(), std::move(done), std::move(reader));
 }
 
 void TieredLog::FindChunk(int64_t offset, bucket::ChunkReader::Predicate wanted,

@@ -30,7 +30,8 @@ class TieredLog {
 
   // These ask the bucket alone; see ChunkReader.
   void ReadRemote(int64_t offset, size_t max_bytes, int64_t wait_us,
-                  Callback<Result<bucket::RemoteRecords>> done) const;
+                  Callback<Result<bucket::RemoteRecords>> done,
+                  bucket::RemoteReader reader = {}) const;
   void FindChunk(int64_t offset, bucket::ChunkReader::Predicate wanted, FoundChunk done) const;
   void FindCut(int64_t offset, Callback<Result<bucket::IndexCut>> done) const;
   /// Whether the bucket has the chunk now, with a sound footer. It passes the cache by.

@@ -147,5 +147,81 @@ TEST(ChunkReader, AMillionChunksTakeASmallIndexAndAThousandReadersABoundedCache)
   EXPECT_LE(store.store().counters().gets - gets, kLevels);
 }
 
+/// Partitions of one chunk each, whose blocks hold four records.
+class ChunkReaderDownloads : public ::testing::Test {
+ protected:
+  static constexpr size_t kRecordBytes = 10'000;
+  static constexpr size_t kBlockBytes = (4 * kRecordBytes) + 500;
+  static constexpr int64_t kRecords = 200;
+
+  bucket::RemoteLogPtr AddPartition() {
+    const std::string folder = std::to_string(partitions_++) + "/";
+    bucket::ChunkBuilder builder({}, 0, kBlockBytes);
+    const Bytes payload(std::string(kRecordBytes, 'x'));
+    for (int64_t offset = 0; offset < kRecords; ++offset) {
+      builder.Add({.base_offset = offset, .record_count = 1, .payload = payload}, offset, true);
+    }
+    const bucket::BuiltChunk built = std::move(builder).FinishAfter({}, 32);
+    std::string object;
+    for (const Bytes& part : built.parts) object += part.view();
+    store_.objects()[bucket::ChunkKey(folder, built.extent.id)] = Bytes(std::move(object));
+    return std::make_shared<bucket::RemoteLog>(bucket::RemoteLog{folder, {built.extent}});
+  }
+
+  /// One record. The reader then takes so long to work it off.
+  std::string Read(const bucket::RemoteLogPtr& log, int64_t offset, int64_t pause_us = 10'000) {
+    std::string answer;
+    reader_.Read(log, offset, kRecordBytes, bucket::ChunkReader::kNoDeadline, store_.executor(),
+                 [&](const Result<bucket::RemoteRecords>& read) {
+                   store_.executor().After(pause_us,
+                                           [&answer, told = Told(read)] { answer = told; });
+                 });
+    store_.RunUntil([&] { return !answer.empty(); });
+    return answer;
+  }
+  uint64_t downloaded_blocks() {
+    return store_.store().counters().downloaded_bytes / (4 * kRecordBytes);
+  }
+
+  SimulatedStore store_;
+  bucket::ChunkReader reader_{store_.store(), store_.executor(), nullptr, 80 * kBlockBytes};
+  int partitions_ = 0;
+};
+
+TEST_F(ChunkReaderDownloads, OnlyAReaderThatGoesOnIsReadAheadOfAndAFastOneFurther) {
+  const bucket::RemoteLogPtr log = AddPartition();
+  ASSERT_EQ(Read(log, 190), "ok");
+  EXPECT_EQ(downloaded_blocks(), 1U);
+  for (int64_t offset = 0; offset < 20; ++offset) ASSERT_EQ(Read(log, offset, 1'000'000), "ok");
+  EXPECT_EQ(downloaded_blocks(), 1U + 5 + 1);
+  for (int64_t offset = 20; offset < 100; ++offset) ASSERT_EQ(Read(log, offset), "ok");
+  EXPECT_GE(downloaded_blocks(), 1U + 25 + 12);
+  EXPECT_LT(store_.store().counters().gets, downloaded_blocks() / 2) << "blocks share requests";
+}
+
+TEST_F(ChunkReaderDownloads, NoBlockIsEvictedBeforeItsReaderHasFinishedIt) {
+  std::vector<bucket::RemoteLogPtr> logs(32);
+  for (bucket::RemoteLogPtr& log : logs) log = AddPartition();
+  for (int64_t offset = 0; offset < kRecords; ++offset) {
+    for (const bucket::RemoteLogPtr& log : logs) ASSERT_EQ(Read(log, offset), "ok");
+  }
+  EXPECT_LT(downloaded_blocks(), logs.size() * kRecords / 4 * 11 / 10);
+}
+
+TEST_F(ChunkReaderDownloads, ManyMissingChunksAreTriedAtAModestPace) {
+  constexpr uint64_t kSeconds = 100;
+  std::vector<bucket::RemoteLogPtr> logs(500);
+  const bucket::RemoteLogPtr sound = AddPartition();
+  for (size_t i = 0; i < logs.size(); ++i) {
+    logs[i] = std::make_shared<bucket::RemoteLog>(
+        bucket::RemoteLog{"lost-" + std::to_string(i), sound->extents});
+  }
+  for (uint64_t second = 0; second < kSeconds; ++second) {
+    for (const bucket::RemoteLogPtr& log : logs) ASSERT_NE(Read(log, 0, 2'000), "ok");
+  }
+  EXPECT_LT(store_.store().counters().gets, logs.size() + (25 * kSeconds));
+  EXPECT_EQ(Read(sound, 0), "ok");
+}
+
 }  // namespace
 }  // namespace jangada::storage

@@ -47,6 +47,28 @@ class ThrottleTest : public ::testing::Test {
   int64_t now_us_ = 1000 * kSecondUs;
 };
 
+TEST_F(ThrottleTest, AReaderIsChargedTheGreaterOfTheBytesDeliveredAndDownloaded) {
+  const auto download = [this](int64_t seconds) {
+    return throttle_.ChargeDownload(kAlice, static_cast<size_t>(seconds * kRate), now_us_,
+                                    kMaxFetchDebtUs);
+  };
+  const auto deliver = [this](int64_t seconds) {
+    return throttle_
+        .Charge(Direction::kFetch, kAlice, static_cast<size_t>(seconds * kRate), now_us_,
+                kMaxFetchDebtUs)
+        .charged;
+  };
+  EXPECT_TRUE(download(5));
+  EXPECT_EQ(FetchBalance().debt_us, 4 * kSecondUs);  // one second was saved up
+  EXPECT_FALSE(download(1));
+  EXPECT_TRUE(deliver(3)) << "what is paid for passes any debt";
+  EXPECT_FALSE(deliver(3));
+  EXPECT_EQ(FetchBalance().debt_us, 4 * kSecondUs);
+  now_us_ += 4 * kSecondUs;
+  EXPECT_TRUE(deliver(3));
+  EXPECT_EQ(FetchBalance().debt_us, kSecondUs);
+}
+
 TEST_F(ThrottleTest, AGreedyClientGetsItsRateAndOneBurst) {
   for (const int64_t bytes : {1'000, 16'000, 1'000'000}) {
     EXPECT_LE(std::abs(Race(1, bytes).at(0) - 31 * kRate), bytes) << bytes;
