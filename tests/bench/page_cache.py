@@ -1,6 +1,6 @@
 """What storage.page_cache_bytes gains a writer and costs a reader. Two clusters of three nodes take turns: one has a
-window, the other leaves the page cache to the kernel. Each round writes ten times the window in large batches with three
-replicas, and then reads all of it. A topic of half the window shows that a reader inside it touches no disk."""
+window, the other leaves the page cache to the kernel. Each round writes ten times the window in large batches with
+three replicas, and then reads all of it. A topic of half the window shows that a reader inside it touches no disk."""
 
 import argparse
 import collections
