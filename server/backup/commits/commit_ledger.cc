@@ -86,15 +86,26 @@ class Judgement {
     }
   }
 
+  /// A node that is cut off from most others dates by its own clock, which may be far behind.
+  int64_t LatestDateOf(const Transaction& transaction) const {
+    int64_t date_ms = transaction.fate.date_ms;
+    for (const auto& [group, part] : transaction.parts) {
+      if (ends_(group)) date_ms = std::max(date_ms, part->date_ms());
+    }
+    return date_ms;
+  }
+
   void AddInputs(Transaction* transaction) {
+    const int64_t date_ms = LatestDateOf(*transaction);
+
     for (const auto& [group, part] : transaction->parts) {
       for (const CommitsMessage::OffsetChange& change : part->offsets()) {
         const GroupId input(change.input());
         const std::optional<LogEnd> end = change.input() == 0 ? std::nullopt : ends_(input);
         if (!end) continue;
         // A program may commit any number. One that the log had not reached stands for no input.
-        const bool is_made_up = change.offset() > end->end_offset &&
-                                end->complete_ms - kSurelyUploadedMs > transaction->fate.date_ms;
+        const bool is_made_up =
+            change.offset() > end->end_offset && end->complete_ms - kSurelyUploadedMs > date_ms;
         if (is_made_up) continue;
         readers_[input].emplace(change.offset(), transaction);
         if (change.offset() > std::min(end->end_offset, end->stable_offset))

@@ -162,6 +162,13 @@ TEST_F(Commits, AnOffsetThatItsLogHadNotReachedLongAfterwardsStandsForNoInput) {
   EXPECT_THAT(Dropped(), IsEmpty());
 }
 
+TEST_F(Commits, ACoordinatorWhoseClockIsBehindDoesNotMakeAnInputSeemMadeUp) {
+  Commit({.index = 1, .writes = {{kDebits, 0}}, .reads = {{kInput, 101}}});
+  logs_[kDebits].mutable_commits(0)->set_date_ms(65'000);
+  ends_[kInput].complete_ms = 60'000;
+  EXPECT_THAT(Dropped(), ElementsAre(1));
+}
+
 TEST_F(Commits, NoneBelowTheWatermarkIsJudgedAgain) {
   Commit({.index = 1, .id = 7, .writes = {{kDebits, 0}, {kCredits, 0}}});
   Commit({.index = 2, .id = 7, .writes = {{kDebits, 2}}});
