@@ -65,6 +65,8 @@ if __name__ == "__main__":
 # PyDLL holds the interpreter's lock during the call, as uWSGI does.
 FORK_WITHOUT_HOOKS = """
 import ctypes, signal, sys, time
+# If a thread has asked for that lock at the fork, the interpreter itself waits for this thread in the child, for ever.
+sys.setswitchinterval(1000)
 
 def in_child(work):
     if (child := ctypes.PyDLL(None).fork()) == 0:
