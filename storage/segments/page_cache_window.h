@@ -24,6 +24,8 @@ class PageCacheWindow {
   /// Notes that the segment is synced up to `end`, and returns what is to be dropped now.
   /// REQUIRES: segments are written one after the other, each from its beginning.
   std::vector<SegmentRange> Advance(uint64_t segment, uint64_t end);
+  /// The segments before this one lie wholly beyond the window; 0: none does.
+  uint64_t first_segment() const { return cached_.empty() ? 0 : cached_.front().segment; }
 
  private:
   const uint64_t window_bytes_;

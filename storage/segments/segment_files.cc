@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
@@ -138,6 +139,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     uint64_t end = offset;
     for (const std::string_view part : parts) end += part.size();
     for (const SegmentRange& old : window_.Advance(segment, end)) DropCached(old);
+    first_in_window_ = window_.first_segment();
 
     return {};
   }
@@ -153,7 +155,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     TRY_ASSIGN(const ReadBytes read, ReadCached(segment, offset, into));
     errno = read.error;
     if (read.error != 0) return Failed("read", segment);
-    return CountIfHeld(segment, read.count);
+    return EndRead(segment, read.count);
   }
 
   Result<size_t> ReadPayload(uint64_t segment, uint64_t offset, std::span<char> into,
@@ -173,7 +175,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     } else if (read.error != 0 && read.error != ENOENT) {
       return Failed("read", segment);
     }
-    return CountIfHeld(segment, read.count);
+    return EndRead(segment, read.count);
   }
 
   void DropCached(const SegmentRange& range) override {
@@ -200,7 +202,13 @@ class PosixSegmentFiles final : public SegmentFiles {
     return preloaded_.Load(PathOf(ranges.front().segment), ranges);
   }
 
-  void ReleaseIdleMemory() override { preloaded_.ReleaseIfIdle(); }
+  void ReleaseIdleMemory() override {
+    preloaded_.ReleaseIfIdle();
+    for (const uint64_t segment : TakeIdleSegments()) {
+      const Result<Size> size = SizeOf(segment);
+      if (size.ok() && size->length > 0) DropCached({segment, 0, size->length});
+    }
+  }
 
   Status Punch(uint64_t segment, uint64_t offset, uint64_t length) override {
     TRY_ASSIGN(const FilePtr file, Find(segment));
@@ -229,6 +237,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     {
       const std::lock_guard lock(mutex_);
       segments_.erase(segment);
+      idle_calls_.erase(segment);
       std::erase(open_, segment);
     }
     const std::string path = PathOf(segment);
@@ -269,6 +278,18 @@ class PosixSegmentFiles final : public SegmentFiles {
     fs::resize_file(PathOf(segment), size->length, ignored);
   }
 
+  /// Those beyond the window that were read, and are no longer.
+  std::vector<uint64_t> TakeIdleSegments() {
+    const std::lock_guard lock(mutex_);
+    std::vector<uint64_t> idle;
+    for (auto& [segment, calls] : idle_calls_) {
+      if (segment >= first_in_window_) break;
+      if (++calls >= kIdleCalls) idle.push_back(segment);
+    }
+    for (const uint64_t segment : idle) idle_calls_.erase(segment);
+    return idle;
+  }
+
   Result<ReadBytes> ReadCached(uint64_t segment, uint64_t offset, std::span<char> into) {
     TRY_ASSIGN(const FilePtr file, Find(segment));
     const size_t copied = preloaded_.Copy(segment, offset, into);
@@ -278,10 +299,13 @@ class PosixSegmentFiles final : public SegmentFiles {
     return read;
   }
 
-  /// A file that was recycled during a read may have given another group's records.
-  size_t CountIfHeld(uint64_t segment, size_t count) const {
+  /// How many of the bytes count: a file that was recycled during a read may have given another
+  /// group's records.
+  size_t EndRead(uint64_t segment, size_t count) {
     const std::lock_guard lock(mutex_);
-    return segments_.contains(segment) ? count : 0;
+    if (!segments_.contains(segment)) return 0;
+    idle_calls_[segment] = 0;
+    return count;
   }
 
   std::string PathOf(uint64_t number, const char* suffix = kSegmentSuffix) const {
@@ -338,6 +362,7 @@ class PosixSegmentFiles final : public SegmentFiles {
   const std::string folder_;
   DirectReadBuffer preloaded_;
   LogRateLimiter unreadable_;
+  std::atomic<uint64_t> first_in_window_ = 0;  // see PageCacheWindow::first_segment
 
   // Owned by the thread that creates.
   WriteBehind writer_;
@@ -350,6 +375,7 @@ class PosixSegmentFiles final : public SegmentFiles {
   std::map<uint64_t, FilePtr> segments_;  // null: not open
   std::deque<uint64_t> open_;             // all that are open but newest_
   std::vector<uint64_t> spares_;
+  std::map<uint64_t, int> idle_calls_;  // of ReleaseIdleMemory, since the segment was last read
 };
 
 }  // namespace

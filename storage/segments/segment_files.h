@@ -69,7 +69,10 @@ class SegmentFiles {
   /// Starts to read synced bytes of one segment past the page cache, for Reads that follow within
   /// moments. False: it cannot now; use Prefetch. REQUIRES: `ranges` is not empty.
   virtual bool Preload(std::span<const SegmentRange> /*ranges*/) { return false; }
-  /// Frees the memory of Preload, if that was not used since the call before.
+  /// Frees the memory of Preload, if that was not used since the call before. What readers have
+  /// brought into the page cache from beyond its window goes once they have left that segment for
+  /// kIdleCalls calls.
+  static constexpr int kIdleCalls = 10;
   virtual void ReleaseIdleMemory() {}
 
   /// Frees the blocks of the range. Does nothing on a file system without holes.

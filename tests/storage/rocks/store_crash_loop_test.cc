@@ -87,6 +87,7 @@ class Child {
     options.format = life.upgrades_from;
     options.min_free_bytes = 1 << 20;
     options.segments = {.segment_bytes = 64 << 10,
+                        .page_cache_bytes = 1,
                         .min_sync_bytes = 32 << 10,
                         .punch_after_us = 20'000,
                         .reclaim_every_us = 3000};

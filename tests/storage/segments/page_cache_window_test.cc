@@ -58,7 +58,8 @@ uint64_t CachedBytes(const std::string& path, uint64_t size) {
                     std::ranges::count_if(pages, [](unsigned one) { return (one & 1U) != 0; }));
 }
 
-/// How much of the older of two full segments is cached. All of it must still be readable.
+/// How much of the older of two full segments is cached: after the writes, or a while after a
+/// reader has left it, whichever is more.
 uint64_t CachedOfOlderSegment(uint64_t window_bytes, uint64_t segment_bytes) {
   std::string folder = "page-cache-XXXXXX";
   folder = std::filesystem::absolute(::mkdtemp(folder.data()));
@@ -75,8 +76,10 @@ uint64_t CachedOfOlderSegment(uint64_t window_bytes, uint64_t segment_bytes) {
   std::string read(segment_bytes, '\0');
   EXPECT_EQ(files->Read(1, 0, read).value(), segment_bytes);
   EXPECT_EQ(read.find_first_not_of('x'), std::string::npos);
+  for (int call = 0; call < SegmentFiles::kIdleCalls; ++call) files->ReleaseIdleMemory();
+  const uint64_t cached_later = CachedBytes(files->NameOf(1), segment_bytes);
   std::filesystem::remove_all(folder);
-  return cached;
+  return std::max(cached, cached_later);
 }
 
 TEST(PageCacheWindow, SegmentFilesDropWhatLiesBeyondIt) {
