@@ -57,6 +57,7 @@ struct ChunkReader::Request {
   RemoteReader reader;
   Callback<Result<RemoteRecords>> done;  // empty once it is answered
   Executor::TimerId timer = 0;
+  bool has_waited = false;
   size_t blocks_in_download = 1;  // of those that are read ahead
 };
 
@@ -184,6 +185,7 @@ void ChunkReader::Read(RemoteLogPtr log, int64_t offset, size_t max_bytes, int64
                 const std::optional<Place>& place = *found;
                 place ? ReadBlock(request, *place) : Answer(*request, RemoteRecords());
               });
+    request->has_waited = static_cast<bool>(request->done);
     if (!request->done || wait_us == kNoDeadline) return;
     const auto time_up = [this, request] { Answer(*request, RemoteRecords{.is_pending = true}); };
     if (wait_us == 0) return time_up();
@@ -219,8 +221,8 @@ void ChunkReader::OnBlock(const RequestPtr& request, const Place& place,
       RecordsFrom(block.entries, place.footer->footer, request->offset, request->max_bytes);
   const int64_t end = records.entries.empty() ? request->offset : EndOf(records.entries.back());
   const bool finishes = records.entries.empty() || end == EndOf(block.entries.back());
-  const size_t ahead =
-      read_ahead_.BlocksAfter({folder, request->offset, end, finishes}, executor_.NowUs());
+  const size_t ahead = read_ahead_.BlocksAfter(
+      {folder, request->offset, end, finishes, request->has_waited}, executor_.NowUs());
   cache_.SetUnread(ChunkKey(folder, place.chunk.id), place.listed(), ahead > 0 && !finishes);
   Answer(*request, std::move(records));
   request->blocks_in_download = (ahead + 1) / 2;

@@ -8,8 +8,6 @@ namespace {
 
 constexpr size_t kMaxWaitingReaders = 20'000;
 constexpr size_t kSlotBytes = 512;
-/// The other half of the store's requests stays for uploads.
-constexpr size_t kMaxDownloads = 16;
 /// The reader of a block that is unread for so long has probably gone.
 constexpr int64_t kUnreadUs = 30'000'000;
 /// Of a decoded footer, for each of its encoded bytes.
@@ -60,8 +58,7 @@ bool RangeCache::HasRoomAhead() {
     Use(slots_.at(unread_.front()), /*is_unread=*/false);
   }
   // The rest of the cache is for the blocks that readers ask for themselves.
-  return queue_.empty() && downloads_ < kMaxDownloads &&
-         unread_bytes_ + downloading_bytes_ < max_bytes_ / 4;
+  return queue_.empty() && unread_bytes_ + downloading_bytes_ < max_bytes_ / 4;
 }
 
 void RangeCache::Read(Name name, int64_t size, Decoder decode, Done done) {
@@ -85,12 +82,11 @@ void RangeCache::Read(Name name, int64_t size, Decoder decode, Done done) {
 }
 
 void RangeCache::DownloadNext() {
-  while (!queue_.empty() && downloads_ < kMaxDownloads && downloading_bytes_ <= max_bytes_ / 4) {
+  while (!queue_.empty() && downloading_bytes_ <= max_bytes_ / 4) {
     const Download download = std::move(queue_.front());
     queue_.pop_front();
     const auto& [key, position] = download.front();
     const int64_t size = download.back().second + slots_.at(download.back()).size - position;
-    ++downloads_;
     downloading_bytes_ += static_cast<size_t>(size);
     store_.Get({key, storage::ByteRange{position, size}}, executor_,
                [this, download](const Result<Bytes>& bytes) { OnDownloaded(download, bytes); });
@@ -98,7 +94,6 @@ void RangeCache::DownloadNext() {
 }
 
 void RangeCache::OnDownloaded(const Download& download, const Result<Bytes>& bytes) {
-  --downloads_;
   for (const Name& name : download) {
     if (!bytes.ok()) {
       OnDecoded(name, ErrorOfRead(name.first, bytes.error()));

@@ -91,7 +91,6 @@ class RangeCache {
   std::list<Name> unread_;
   size_t unread_bytes_ = 0;
   FailedReads failed_;
-  size_t downloads_ = 0;
   size_t downloading_bytes_ = 0;
   size_t waiting_ = 0;  // readers, of all slots
   std::atomic<size_t> bytes_ = 0;

@@ -18,6 +18,7 @@ class ReadAheadSizer {
     int64_t offset = 0;
     int64_t end_offset = 0;
     bool finishes_block = false;
+    bool has_waited = false;  // for the download of its block
   };
 
   /// 0: the read does not go on where another one ended.
