@@ -70,6 +70,7 @@ sys.setswitchinterval(1000)
 
 def in_child(work):
     if (child := ctypes.PyDLL(None).fork()) == 0:
+        sys.setswitchinterval(0.005)  # the parent's threads still count as waiters here, and may swallow a wake-up
         signal.alarm(60)
         work()
         os._exit(0)
