@@ -10,6 +10,7 @@ set(JANGADA_PROTOS
   jangada/v1/trash.proto
   jangada/v1/group.proto
   jangada/v1/maintenance.proto
+  jangada/v1/mirror.proto
   jangada/v1/peer.proto
   jangada/v1/queue.proto
   jangada/v1/quota.proto

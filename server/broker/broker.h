@@ -48,6 +48,7 @@ struct PartitionFetch {
 };
 
 class GroupBroker;
+class MirrorBroker;
 class QueueBroker;
 class TransactionBroker;
 
@@ -61,6 +62,8 @@ class Broker {
   virtual TransactionBroker& transactions() = 0;
   /// Queues (queue_broker.h).
   virtual QueueBroker& queues() = 0;
+  /// Mirrored topics (mirror_broker.h).
+  virtual MirrorBroker& mirrors() = 0;
 
   // ---- partitions (only the leader answers, but see FetchRequest::follower_may_serve) ----
   virtual void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) = 0;

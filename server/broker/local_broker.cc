@@ -102,6 +102,9 @@ LocalBroker::LocalBroker(const Context& context)
            .transport = context.transport,
            .submit = std::bind_front(&LocalBroker::Submit, this),
            .await_current_metadata = std::bind_front(&LocalBroker::AwaitCurrentMetadata, this)}),
+      mirrors_({.replicas = context.replicas,
+                .metadata = context.metadata,
+                .submit = std::bind_front(&LocalBroker::Submit, this)}),
       handovers_(context.replicas.controller_host().shard(), context.leaders) {}
 
 void LocalBroker::SetController(Controller* controller) { controller_ = controller; }

@@ -12,6 +12,7 @@
 #include "server/broker/broker.h"
 #include "server/broker/handover_wait.h"
 #include "server/broker/local_groups.h"
+#include "server/broker/local_mirrors.h"
 #include "server/broker/local_queues.h"
 #include "server/broker/local_transactions.h"
 #include "server/broker/replica_manager.h"
@@ -60,6 +61,7 @@ class LocalBroker final : public Broker {
   GroupBroker& groups() override { return groups_; }
   LocalTransactions& transactions() override { return transactions_; }
   LocalQueues& queues() override { return queues_; }
+  MirrorBroker& mirrors() override { return mirrors_; }
   ClusterMetadataPtr metadata() const override { return metadata_.Get(); }
   NodeId self() const override { return self_; }
   void FindEpochEnd(TopicPartition where, int32_t epoch, Callback<Result<EpochEnd>> done) override;
@@ -125,6 +127,7 @@ class LocalBroker final : public Broker {
   LocalGroups groups_;
   LocalTransactions transactions_;
   LocalQueues queues_;
+  LocalMirrors mirrors_;
   HandoverWait handovers_;
 
   mutable std::mutex nodes_mutex_;

@@ -64,6 +64,8 @@ std::optional<RestoreState> RestoreOf(const ClusterMetadata& metadata, GroupId g
 TopicConfig ConfigOf(const TopicInfo& topic) {
   TopicConfig config = ParseTopicConfig(ValidOverrides(topic.configs)).value();
   config.compacts = topic.compacts;
+  config.mirror_generation = topic.mirror.generation;
+  config.mirror_first_term = topic.mirror.first_term;
   config.tiers = config.tiers && !topic.compacts;
   // Earlier programs stored the two without comparing them. The one that keeps records wins.
   config.max_compaction_lag_ms =
@@ -258,8 +260,10 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   }
   // As if it had heard of that term. A replica that joins learns it from its leader.
   const std::optional<RestoreState> restore = RestoreOf(*context_.metadata.Get(), group);
-  if (restore && (bootstraps || !state.IsEmpty()) && state.hard_state.term < restore->first_term) {
-    state.hard_state = {.term = restore->first_term, .vote = {}};
+  const raft::Term first_term =
+      std::max(restore ? restore->first_term : 0, topic->mirror.first_term);
+  if ((bootstraps || !state.IsEmpty()) && state.hard_state.term < first_term) {
+    state.hard_state = {.term = first_term, .vote = {}};
   }
   const TopicPartition where{.topic = topic->name, .partition = partition.partition};
   ShardReplicas& host = HostOf(group);

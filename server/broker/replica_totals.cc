@@ -29,6 +29,7 @@ void ReplicaTotals::Add(const ReplicaTotals& other) {
   partitions.insert(partitions.end(), other.partitions.begin(), other.partitions.end());
   queues.insert(queues.end(), other.queues.begin(), other.queues.end());
   queues = SumByTopic(std::move(queues));
+  mirrors.insert(mirrors.end(), other.mirrors.begin(), other.mirrors.end());
 }
 
 }  // namespace jangada::server

@@ -8,6 +8,7 @@
 #include <map>
 #include <vector>
 
+#include "server/cluster/mirror_state.h"
 #include "server/cluster/queue_view.h"
 #include "server/replication/replica_stats.h"
 #include "storage/store_stats.h"
@@ -39,6 +40,7 @@ struct ReplicaTotals {
   std::map<NodeId, PeerLag> peers;
   std::vector<PartitionGauges> partitions;  // only if asked for
   std::vector<QueueBacklog> queues;         // one sum for each queue and topic
+  std::vector<MirrorSum> mirrors;           // one for each topic and shard
 
   void Count(const ReplicaVitals& vitals) {
     ++replicas;

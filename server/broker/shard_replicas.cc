@@ -221,6 +221,15 @@ std::vector<QueueBacklog> ShardReplicas::QueueBacklogs(const std::string& queue)
   return backlogs;
 }
 
+std::vector<MirrorView> ShardReplicas::MirrorViews() const {
+  std::vector<MirrorView> views;
+  for (const auto& [group, slot] : logs_) {
+    if (slot.partition == nullptr) continue;
+    if (auto view = slot.partition->DescribeMirror()) views.push_back(*std::move(view));
+  }
+  return views;
+}
+
 Participant* ShardReplicas::FindParticipant(GroupId group) {
   if (Partition* partition = FindPartition(group)) return &partition->participant();
   groups::Coordinator* coordinator = FindCoordinator(group);

@@ -121,6 +121,8 @@ class ShardReplicas final : public ReplicaObserver {
   /// How often the periodic checks have looked at a replica.
   uint64_t replicas_checked() const { return replicas_checked_; }
   ReplicaSurvey Survey() const;
+  /// See MirrorBroker::DescribeHere.
+  std::vector<MirrorView> MirrorViews() const;
   /// Whether a replica here is still being repaired after damage.
   bool IsRepairing() const;
   size_t replica_count() const { return logs_.size(); }

@@ -15,6 +15,7 @@
 #include "base/persistent_map.h"
 #include "base/uuid.h"
 #include "server/cluster/feature_level.h"
+#include "server/cluster/mirror_state.h"
 
 namespace jangada::server {
 
@@ -117,6 +118,7 @@ struct TopicInfo {
   std::optional<int64_t> deleted_at_ms = {};
   /// Its policy includes `compact`, and somebody chose that while the cluster knew compaction.
   bool compacts = false;
+  MirrorState mirror = {};
   friend bool operator==(const TopicInfo&, const TopicInfo&) = default;
 };
 

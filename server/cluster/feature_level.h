@@ -38,6 +38,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 12: queues; identity providers
     {.peer_protocol = 1, .store_format = 5},  // 13: backup and tiering in a bucket
     {.peer_protocol = 1, .store_format = 5},  // 14: whole transactions in a restore; kept locks
+    {.peer_protocol = 1, .store_format = 5},  // 15: mirrors
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -107,6 +108,9 @@ inline constexpr uint32_t kLockHandoverFeatureLevel = 14;
 inline constexpr uint32_t kDeadReasonsFeatureLevel = 14;
 inline constexpr uint32_t kQueuePatchFeatureLevel = 14;
 inline constexpr uint32_t kLetterWriterFeatureLevel = 14;
+/// Mirrors: the controller's records of them, their commands and checkpoints in partitions, and the
+/// mark of imported batches.
+inline constexpr uint32_t kMirrorFeatureLevel = 15;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -157,6 +161,9 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Backup.Restore.last_tails", .level = 14},
     {.field = "jangada.v1.controller.AlterQueue.requester", .level = 14},
     {.field = "jangada.v1.controller.Queue.letter_writer", .level = 14},
+    {.field = "jangada.v1.controller.Command.set_mirror", .level = 15},
+    {.field = "jangada.v1.controller.CreateTopic.mirror", .level = 15},
+    {.field = "jangada.v1.controller.Topic.mirror", .level = 15},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

@@ -74,6 +74,13 @@ class Writer {
   void IgnoreRest() {}
 };
 
+/// The fields alone, without a version.
+std::string Written(const auto& message) {
+  Writer writer;
+  writer(message);
+  return std::move(writer.out);
+}
+
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : in_(bytes) {}

@@ -56,6 +56,9 @@ struct TopicConfig {
   bool tiers = false;
   int64_t local_retention_ms = -1;     // -1: no limit but retention_ms
   int64_t local_retention_bytes = -1;  // -1: no limit but retention_bytes
+  /// From the topic's MirrorState; no settings.
+  uint64_t mirror_generation = 0;
+  uint64_t mirror_first_term = 0;
 
   friend bool operator==(const TopicConfig&, const TopicConfig&) = default;
 };

@@ -35,6 +35,8 @@ jangada_library(jangada_controller
     liveness.cc
     lost_disk.cc
     membership_driver.cc
+    mirror_records.cc
+    mirror_requests.cc
     placement.cc
     queue_changes.cc
     queue_records.cc

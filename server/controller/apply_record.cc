@@ -217,6 +217,7 @@ Result<int64_t> Apply(const record::CreateTopic& command, ClusterMetadata* metad
   topic->kind = command.kind;
   topic->replication_factor = command.replication_factor;
   topic->configs = command.configs;
+  topic->mirror = command.mirror;
   topic->compacts = WouldCompact(*topic, *metadata);
   AppendPartitions(command.assignment, topic.get(), metadata);
   metadata->PutTopic(std::move(topic));
@@ -278,6 +279,18 @@ Result<int64_t> Apply(const record::StartCompaction& command, ClusterMetadata* m
   auto started = std::make_shared<TopicInfo>(*topic);
   started->compacts = true;
   metadata->PutTopic(std::move(started));
+  return 0;
+}
+
+Result<int64_t> Apply(const record::SetMirror& command, ClusterMetadata* metadata) {
+  TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
+             FindTopic(*metadata, command.topic, command.topic_id));
+  if (command.state.generation < topic->mirror.generation) {
+    return ChangedMeanwhile("topic '" + command.topic + "'");
+  }
+  auto changed = std::make_shared<TopicInfo>(*topic);
+  changed->mirror = command.state;
+  metadata->PutTopic(std::move(changed));
   return 0;
 }
 

@@ -60,9 +60,15 @@ class ControllerLeader {
   Result<record::Body> Plan(const request::UndeleteTopic& request) const;
   Result<record::Body> Plan(const request::PurgeTopic& request) const;
   Result<record::Body> Plan(const request::CreatePartitions& request) const;
+  Result<record::Body> PlanPartitions(const TopicInfo& topic,
+                                      const request::CreatePartitions& request) const;
   Result<record::Body> Plan(const request::AlterTopicConfigs& request) const;
   Result<record::Body> Plan(const request::StartCompaction& request) const;
   Result<record::Body> Plan(const request::MovePartition& request) const;
+
+  // mirror_requests.cc
+  Result<record::Body> Plan(const request::ChangeMirror& request) const;
+  Result<record::Body> PlanFollow(const MirrorChange& follow) const;
 
   // controller_leader.cc
   std::optional<request::Answer> RefusalUnlessServing() const;

@@ -172,9 +172,9 @@ void Reconciler::Impl::OnMetadata(ClusterMetadataPtr next) {
 void Reconciler::Impl::ReconcileTopic(const TopicPtr& before, const TopicPtr& topic) {
   const bool same_topic = before && before->id == topic->id;
   const bool new_configs =
-      same_topic &&
-      (before->configs != topic->configs || before->name != topic->name ||
-       before->deleted_at_ms != topic->deleted_at_ms || before->compacts != topic->compacts);
+      same_topic && (before->configs != topic->configs || before->name != topic->name ||
+                     before->deleted_at_ms != topic->deleted_at_ms ||
+                     before->compacts != topic->compacts || before->mirror != topic->mirror);
   for (const PartitionInfo& partition : topic->partitions) {
     const auto number = static_cast<size_t>(partition.partition);
     const bool known = same_topic && number < before->partitions.size();

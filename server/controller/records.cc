@@ -5,9 +5,11 @@
 
 #include "jangada/v1/controller_records.pb.h"
 #include "server/controller/backup_records.h"
+#include "server/controller/mirror_records.h"
 #include "server/controller/queue_records.h"
 #include "server/controller/quota_records.h"
 #include "server/controller/records_envelope.h"
+#include "server/controller/records_uuid.h"
 #include "server/controller/security_records.h"
 #include "server/controller/upgrade.h"
 
@@ -21,14 +23,6 @@ namespace pb = jangada::v1::controller;
 // when it is applied. Only the shape of a UUID is checked here, by the caller of ReadUuid.
 
 void ToProto(const Uuid& id, pb::Uuid* out) { out->set_raw(id.Raw()); }
-
-/// The zero UUID for an absent one. Bytes of another length make `*good` false.
-Uuid ReadUuid(const pb::Uuid& in, bool* good) {
-  if (in.raw().empty()) return Uuid();
-  const std::optional<Uuid> id = Uuid::FromRaw(in.raw());
-  if (!id) *good = false;
-  return id.value_or(Uuid());
-}
 
 void ToProto(const Endpoint& endpoint, pb::Endpoint* out) {
   out->set_host(endpoint.host);
@@ -98,12 +92,6 @@ std::map<std::string, std::string> FromProtoMap(const ProtoMap& in) {
   return {in.begin(), in.end()};
 }
 
-std::vector<Uuid> ReadUuids(const google::protobuf::RepeatedPtrField<pb::Uuid>& in, bool* good) {
-  std::vector<Uuid> ids;
-  for (const pb::Uuid& id : in) ids.push_back(ReadUuid(id, good));
-  return ids;
-}
-
 using ConfigChanges = std::map<std::string, std::optional<std::string>>;
 
 void WriteChanges(const ConfigChanges& changes, auto* out) {
@@ -171,6 +159,7 @@ void Write(const CreateTopic& body, pb::Command* out) {
   }
   ToProto(body.configs, to->mutable_configs());
   to->set_kind(static_cast<uint32_t>(body.kind));
+  if (body.mirror.generation > 0) WriteMirror(body.mirror, to->mutable_mirror());
 }
 
 Body Read(const pb::CreateTopic& in, bool* good) {
@@ -183,6 +172,7 @@ Body Read(const pb::CreateTopic& in, bool* good) {
     body.assignment.push_back(FromProto(replicas));
   }
   body.configs = FromProtoMap(in.configs());
+  body.mirror = ReadMirror(in.mirror(), good);
   return body;
 }
 
@@ -335,6 +325,7 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
     case pb::Command::kAlterQuotas: return ReadAlterQuotas(in.alter_quotas());
     case pb::Command::kAlterQueue: return ReadAlterQueue(in.alter_queue(), good);
     case pb::Command::kChangeBackup: return ReadChangeBackup(in.change_backup(), good);
+    case pb::Command::kSetMirror: return ReadSetMirror(in.set_mirror(), good);
     case pb::Command::kStartCompaction: return Read(in.start_compaction(), good);
     case pb::Command::kRestoreCluster:
       return RestoreCluster{ReadUuid(in.restore_cluster().cluster_id(), good)};
@@ -362,6 +353,7 @@ void ToProto(const TopicInfo& topic, pb::Topic* out) {
   ToProto(topic.configs, out->mutable_configs());
   out->set_kind(static_cast<uint32_t>(topic.kind));
   out->set_compacts(topic.compacts);
+  if (topic.mirror.generation > 0) WriteMirror(topic.mirror, out->mutable_mirror());
 }
 
 TopicInfo FromProto(const pb::Topic& in, bool* good) {
@@ -384,6 +376,7 @@ TopicInfo FromProto(const pb::Topic& in, bool* good) {
   }
   topic.configs = FromProtoMap(in.configs());
   topic.compacts = in.compacts();
+  topic.mirror = ReadMirror(in.mirror(), good);
   return topic;
 }
 

@@ -86,6 +86,7 @@ struct CreateTopic {
   int32_t replication_factor = 1;
   std::vector<std::vector<NodeId>> assignment;  // a list of replicas per partition
   std::map<std::string, std::string> configs;
+  MirrorState mirror = {};
   friend bool operator==(const CreateTopic&, const CreateTopic&) = default;
 };
 
@@ -208,12 +209,20 @@ struct ChangeBackup {
   friend bool operator==(const ChangeBackup&, const ChangeBackup&) = default;
 };
 
+/// Refused if the topic's generation is higher already.
+struct SetMirror {
+  std::string topic;
+  Uuid topic_id;
+  MirrorState state;
+  friend bool operator==(const SetMirror&, const SetMirror&) = default;
+};
+
 using Body =
     std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode, CreateTopic,
                  DeleteTopic, AddPartitions, AlterTopicConfigs, ChangeReplicas, SettleReplicas,
                  AllotProducerIds, SetFeatureLevel, TrashTopic, UndeleteTopic, PurgeTopics,
                  AlterClusterConfigs, AlterUser, AlterAcls, AlterQuotas, StartCompaction,
-                 RestoreCluster, AlterQueue, ChangeBackup>;
+                 RestoreCluster, AlterQueue, ChangeBackup, SetMirror>;
 
 /// One kCommand entry of group 0.
 struct Command {

@@ -196,6 +196,12 @@ struct ChangeBackup : Repeatable<true> {
   }
 };
 
+struct ChangeMirror : Repeatable<false> {
+  static constexpr uint32_t kLevel = kMirrorFeatureLevel;
+  MirrorChange change;
+  static void Fields(auto& m, auto& v) { v(m.change); }
+};
+
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
 using Request =
@@ -203,7 +209,7 @@ using Request =
                  MovePartition, AddNode, RemoveNode, RegisterNode, SettleReplicas,
                  CreateGroupsTopic, FinalizeUpgrade, EraseTopic, UndeleteTopic, PurgeTopic,
                  AlterClusterConfigs, AlterUser, AlterAcls, CreateTransactionsTopic, AlterQuotas,
-                 StartCompaction, AlterQueue, ChangeBackup>;
+                 StartCompaction, AlterQueue, ChangeBackup, ChangeMirror>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/invalid.h"
+#include "server/cluster/mirror_steps.h"
 #include "server/cluster/topic_config.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/controller_leader.h"
@@ -228,7 +229,13 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
     return OwnTopic("the partitions of '" + request.topic + "' cannot be increased: " +
                     WhatIsKeptIn(request.topic) + " would lose their place");
   }
-  const auto present = static_cast<int32_t>(topic->partitions.size());
+  if (topic->mirror.is_mirror()) return MirrorRefuses(topic->name);
+  return PlanPartitions(*topic, request);
+}
+
+Result<record::Body> ControllerLeader::PlanPartitions(
+    const TopicInfo& topic, const request::CreatePartitions& request) const {
+  const auto present = static_cast<int32_t>(topic.partitions.size());
   if (request.total <= present) {
     return Invalid("topic '" + request.topic + "' has " + std::to_string(present) +
                    " partitions: the new number must be greater");
@@ -238,19 +245,19 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
                    " partitions");
   }
   TRY(CheckRoomFor(static_cast<size_t>(request.total - present)));
-  TRY(CheckQueuesMayGrow(metadata(), *topic, static_cast<size_t>(request.total - present)));
+  TRY(CheckQueuesMayGrow(metadata(), topic, static_cast<size_t>(request.total - present)));
   record::AddPartitions body;
-  body.topic = topic->name;
-  body.topic_id = topic->id;
+  body.topic = topic.name;
+  body.topic_id = topic.id;
   body.first = present;
   if (request.assignment.empty()) {
     Result<Assignment> placed =
         PlacePartitions(metadata(), FitCandidates(), request.total - present,
-                        topic->replication_factor, state_->assignments_under_way);
+                        topic.replication_factor, state_->assignments_under_way);
     if (!placed.ok()) {
       return Error{placed.error().code,
                    "topic '" + request.topic + "' asks for " +
-                       std::to_string(topic->replication_factor) +
+                       std::to_string(topic.replication_factor) +
                        " replicas of each partition, which need as many nodes that are up and not "
                        "drained: add the partitions when there are enough"};
     }
@@ -263,9 +270,9 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
                    std::to_string(request.assignment.size()) + " are named: name those of each");
   }
   for (const std::vector<NodeId>& replicas : request.assignment) {
-    if (replicas.size() != static_cast<size_t>(topic->replication_factor)) {
+    if (replicas.size() != static_cast<size_t>(topic.replication_factor)) {
       return Invalid("topic '" + request.topic + "' has " +
-                     std::to_string(topic->replication_factor) +
+                     std::to_string(topic.replication_factor) +
                      " replicas of each partition: name as many nodes");
     }
     TRY(CheckReplicas(metadata(), replicas));

@@ -65,6 +65,7 @@ void FindTransactionCauses(const Assessment& all, CauseList& causes);
 void FindCompactionCauses(const Assessment& all, CauseList& causes);
 void FindGroupCauses(const Assessment& all, CauseList& causes);
 void FindQueueCauses(const Assessment& all, CauseList& causes);
+void FindMirrorCauses(const Assessment& all, CauseList& causes);
 void FindQuotaCauses(const Assessment& all, CauseList& causes);
 
 }  // namespace jangada::diagnosis

@@ -89,6 +89,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
     FindCompactionCauses(all, causes);
     FindGroupCauses(all, causes);
     FindQueueCauses(all, causes);
+    FindMirrorCauses(all, causes);
     FindQuotaCauses(all, causes);
   }
   v1::GetStatusResponse status = causes.ToResponse();

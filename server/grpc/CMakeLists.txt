@@ -27,9 +27,10 @@ jangada_library(jangada_grpc
     call/repair_strings.cc call/unary_call.cc
     access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc access/token_session.cc
     forwarding/forwarded_member.cc forwarding/forwarded_produce.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
-    forwarding/queue_leaders.cc forwarding/remote_leader.cc forwarding/retry.cc
+    forwarding/mirror_leaders.cc forwarding/queue_leaders.cc forwarding/remote_leader.cc forwarding/retry.cc
     intake/health.cc intake/intake.cc intake/reflection_proxy.cc
-    log/consume_call.cc log/cursor.cc log/log_service.cc log/produce_stream.cc log/quota_pacer.cc
+    log/consume_call.cc log/cursor.cc log/log_service.cc log/produce_admission.cc log/produce_stream.cc log/quota_pacer.cc
+    mirror/import_arguments.cc mirror/mirror_service.cc
     groups/group_arguments.cc groups/group_convert.cc groups/group_errors.cc groups/group_lag.cc
     groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc groups/group_stream.cc
     groups/incremental_member.cc

@@ -181,6 +181,7 @@ GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
   AddGroupService(router);
   AddTransactionService(router);
   AddQueueService(router);
+  AddMirrorService(router);
   if (options.security != nullptr) {
     AddAuthService(router);
     AddSecurityService(router);

@@ -16,6 +16,7 @@ void AddLogService(Router& router);
 void AddAdminService(Router& router);
 void AddGroupService(Router& router);
 void AddTransactionService(Router& router);
+void AddMirrorService(Router& router);
 
 // REQUIRES: the part of GrpcServerOptions that the service calls is not null.
 void AddAuthService(Router& router);

@@ -1,13 +1,15 @@
 # The Kafka protocol: see net/listener.h. Asio and OpenSSL stay in its second half.
 find_package(Boost 1.81 CONFIG REQUIRED)
 
+# The wire encoding, which the command line's mirror speaks too.
+jangada_library(jangada_kafka_codec SOURCES protocol/codec.cc protocol/errors.cc PUBLIC jangada_base)
+
 # What is said: frames in, frames out.
 jangada_library(jangada_kafka_protocol
   SOURCES
     apis.cc dispatcher.cc name_topics.cc net/frame_cutter.cc produce_order.cc request_meter.cc sequence_gaps.cc
     access/audit.cc access/cluster_guards.cc access/connection.cc access/gate.cc access/group_guards.cc access/topic_guards.cc
     access/transaction_guards.cc
-    protocol/codec.cc protocol/errors.cc
     handlers/00_produce.cc handlers/01_fetch.cc handlers/02_list_offsets.cc handlers/03_metadata.cc
     handlers/08_offset_commit.cc handlers/09_offset_fetch.cc handlers/10_find_coordinator.cc
     handlers/11_join_group.cc handlers/12_heartbeat.cc handlers/13_leave_group.cc
@@ -33,7 +35,7 @@ jangada_library(jangada_kafka_protocol
     share_sessions.cc access/share_guards.cc handlers/share_exchange.cc handlers/share_groups.cc
     handlers/77_share_group_describe.cc handlers/78_share_fetch.cc handlers/79_share_acknowledge.cc
     handlers/90_describe_share_group_offsets.cc handlers/91_alter_share_group_offsets.cc handlers/92_delete_share_group_offsets.cc
-  PUBLIC jangada_base jangada_log jangada_quotas jangada_security jangada_workers
+  PUBLIC jangada_base jangada_kafka_codec jangada_log jangada_quotas jangada_security jangada_workers
   PRIVATE jangada_record_batch jangada_cluster jangada_consumer_protocol)
 
 # The sockets that carry it.

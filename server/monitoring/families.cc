@@ -7,6 +7,8 @@
 #include "server/monitoring/compaction_families.h"
 #include "server/monitoring/fetch_families.h"
 #include "server/monitoring/group_families.h"
+#include "server/monitoring/mirror_families.h"
+#include "server/monitoring/port_families.h"
 #include "server/monitoring/queue_families.h"
 #include "server/monitoring/quota_families.h"
 #include "server/monitoring/shard_families.h"
@@ -436,31 +438,6 @@ void AddSecurity(const security::SecurityStats& stats, Families& out) {
   }
 }
 
-void AddTls(const TlsStats& tls, Families& out) {
-  Family& days = Gauge(out, "jangada_tls_certificate_days_left",
-                       "Until the node's certificate or its authority expires.");
-  if (tls.days_left) days.Add(*tls.days_left);
-  Counter(out, "jangada_tls_reloads_total", "Changes of the TLS files that took effect.")
-      .Add(Number(tls.reloads));
-  Gauge(out, "jangada_tls_files_refused", "The TLS files have changed and cannot be used.")
-      .Add(tls.files_refused ? 1 : 0);
-  Family& failed = Counter(out, "jangada_tls_failed_handshakes_total", "Failed TLS handshakes.");
-  for (const auto& [port, count] : tls.failed_handshakes)
-    failed.Add({{"port", port}}, Number(count));
-  Family& plain = Counter(out, "jangada_tls_plaintext_connections_total",
-                          "Connections that a port in transition took without TLS.");
-  for (const auto& [port, count] : tls.plaintext_connections)
-    plain.Add({{"port", port}}, Number(count));
-}
-
-void AddHttp(const HttpServer::Stats& http, Families& out) {
-  Counter(out, "jangada_http_requests_total", "HTTP requests that were answered.")
-      .Add(Number(http.requests));
-  Counter(out, "jangada_http_refused_connections_total",
-          "HTTP connections that were closed because there were too many.")
-      .Add(Number(http.refused));
-}
-
 }  // namespace
 
 std::vector<Family> FamiliesOf(const NodeStats& stats) {
@@ -482,6 +459,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddGroupFamilies(stats.replicas, out);
   AddTransactionFamilies(stats.replicas, stats.per_partition, out);
   AddQueueFamilies(stats.replicas.queues, stats.names_groups, out);
+  AddMirrorFamilies(stats.replicas.mirrors, stats.names_groups, out);
   AddCompactionFamilies(stats.replicas, stats.per_partition, out);
   AddBackupFamilies(stats.backup, out);
   AddKafka(stats.kafka, out);
@@ -490,8 +468,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
       .Add(stats.oldest_produce_seconds);
   AddQuotaFamilies(stats.quotas, stats.names_clients, out);
   AddSecurity(stats.security, out);
-  AddTls(stats.tls, out);
-  AddHttp(stats.http, out);
+  AddPortFamilies(stats, out);
   if (stats.per_partition) AddPartitions(stats.replicas.partitions, out);
   return out;
 }

@@ -276,6 +276,7 @@ void NodeMonitor::AskShards(const std::shared_ptr<Gathering>& gathering) {
                             per_partition = gathering->stats.per_partition] {
       ReplicaTotals stats = host.stats(per_partition);
       stats.queues = SumByTopic(host.QueueBacklogs({}));
+      stats.mirrors = SumMirrors(host.MirrorViews(), *context_.services.broker().metadata());
       ClusterSample controller;
       RepairSample repairs;
       if (i == 0) {  // group 0's shard

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/cluster/mirror_steps.h"
 #include "server/partition/lost_markers.h"
 #include "server/partition/refusing_topics.h"
 #include "server/partition/timestamp_limits.h"
@@ -22,6 +23,10 @@ Error Keyless(int32_t place) {
               "each record a key"};
 }
 
+AppendOutcome WaitOrRefuse(const ValidBatch& batch, const Error& refusal) {
+  return IsTransientRefusal(refusal) ? AppendOutcome::kMustWait : RefuseBatch(batch, refusal);
+}
+
 Participant::Options ParticipantOptionsOf(const PartitionCore& core) {
   return {.group = core.group(),
           .calls = core.options().transaction_calls,
@@ -29,13 +34,15 @@ Participant::Options ParticipantOptionsOf(const PartitionCore& core) {
           .encode_end = storage::EncodeMarker,
           .end_type = raft::EntryType::kRecords,
           .find_lost_commit = std::bind_front(FindLostCommit, std::cref(core)),
+          .is_mirror = [&core] { return core.is_mirror(); },
           .max_timeout_ms = core.options().max_transaction_timeout_ms};
 }
 
 }  // namespace
 
-Appender::Appender(const PartitionCore& core)
+Appender::Appender(const PartitionCore& core, MirrorFence* fence)
     : core_(core),
+      fence_(*fence),
       participant_(ParticipantOptionsOf(core), core.context(), &core.replica()),
       proposer_(core),
       waiting_(
@@ -78,7 +85,8 @@ void Appender::OnValidated(ProduceRequest request, std::shared_ptr<ProduceCall> 
   }
   ValidBatch valid{.bytes = std::move(checked.bytes),
                    .record_count = header->record_count,
-                   .abandoned = std::move(request.abandoned)};
+                   .abandoned = std::move(request.abandoned),
+                   .expected_offset = request.expected_offset};
   if (header->producer_id != storage::kNoProducerId) {
     valid.producer = ProducerBatch{header->producer_id, header->producer_epoch,
                                    header->base_sequence, header->record_count};
@@ -133,6 +141,12 @@ AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadersh
   if (IsRepetition(batch, verdict)) return AnswerRepetition(batch, *verdict);
   // After the duplicates: those need no room, and nothing has to come before them.
   if (batch.IsAbandoned()) return RefuseBatch(batch, BatchOvertaken());
+  const Result<bool> is_mirror = fence_.IsMirror();
+  if (!is_mirror.ok()) return WaitOrRefuse(batch, is_mirror.error());
+  if (*is_mirror) {
+    if (leadership == Leadership::kAssumed) return ConfirmLeadership(batch);
+    return RefuseBatch(batch, MirrorRefuses(core_.where().topic));
+  }
   // Before what is missing of its producer: those batches were refused for this, too.
   if (!core_.context().store.usage().accepts_produce) {
     return RefuseBatch(batch,
@@ -152,6 +166,9 @@ AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadersh
         (code == ErrorCode::kDuplicateSequence || code == ErrorCode::kOutOfOrderSequence) &&
         proposer_.RepeatsSequence(*batch.producer);
     return repeats ? CompareWithLog(batch, verdict.error()) : RefuseBatch(batch, verdict.error());
+  }
+  if (batch.expected_offset.value_or(replica_.next_offset()) != replica_.next_offset()) {
+    return RefuseOtherEnd(batch, leadership);
   }
   if (strange) {
     const bool explained = core_.options().recreated || core_.options().is_restored ||
@@ -173,12 +190,21 @@ AppendOutcome Appender::ConfirmLeadership(const ValidBatch& batch) {
   return AppendOutcome::kUnderWay;
 }
 
+/// While the entry at the expected offset is not committed it may yet be lost. Then nobody would
+/// have won that offset, so the batch waits for the outcome.
+AppendOutcome Appender::RefuseOtherEnd(const ValidBatch& batch, Leadership leadership) {
+  const int64_t end = replica_.next_offset();
+  if (batch.expected_offset >= state_.high_watermark() && batch.expected_offset < end) {
+    return AppendOutcome::kMustWait;
+  }
+  if (leadership == Leadership::kAssumed) return ConfirmLeadership(batch);
+  batch.call->Answer(ProduceResult{.other_end = end});
+  return AppendOutcome::kAnswered;
+}
+
 AppendOutcome Appender::Propose(const ValidBatch& batch) {
   const Result<int64_t> base_offset = proposer_.Propose(batch);
-  if (!base_offset.ok()) {
-    if (IsTransientRefusal(base_offset.error())) return AppendOutcome::kMustWait;
-    return RefuseBatch(batch, base_offset.error());
-  }
+  if (!base_offset.ok()) return WaitOrRefuse(batch, base_offset.error());
   if (batch.transaction != nullptr) {
     participant_.OnProposed(batch.transaction->producer.producer_id, *base_offset,
                             *base_offset + batch.record_count);

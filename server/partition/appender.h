@@ -8,6 +8,7 @@
 
 #include "server/partition/batch_proposer.h"
 #include "server/partition/batch_validator.h"
+#include "server/partition/mirror/fence.h"
 #include "server/partition/participant.h"
 #include "server/partition/partition_core.h"
 #include "server/partition/unknown_producers.h"
@@ -18,7 +19,8 @@ namespace jangada::server {
 
 class Appender {
  public:
-  explicit Appender(const PartitionCore& core);
+  /// `fence` outlives the appender.
+  Appender(const PartitionCore& core, MirrorFence* fence);
   Appender(const Appender&) = delete;
   Appender& operator=(const Appender&) = delete;
 
@@ -44,6 +46,7 @@ class Appender {
   void AppendOrWait(ValidBatch batch, Leadership leadership);
   AppendOutcome AppendValid(const ValidBatch& batch, Leadership leadership);
   AppendOutcome ConfirmLeadership(const ValidBatch& batch);
+  AppendOutcome RefuseOtherEnd(const ValidBatch& batch, Leadership leadership);
   AppendOutcome Propose(const ValidBatch& batch);
 
   bool IsRepetition(const ValidBatch& batch, const Result<BatchVerdict>& verdict) const;
@@ -57,6 +60,7 @@ class Appender {
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();
   Replica& replica_ = core_.replica();
+  MirrorFence& fence_;
 
   Participant participant_;
   BatchProposer proposer_;

@@ -5,6 +5,7 @@
 
 #include "server/partition/bucket/tiered_log.h"
 #include "storage/cleaner/cleaned_entries.h"
+#include "storage/record_batch/imported.h"
 
 namespace jangada::server {
 namespace {
@@ -25,6 +26,16 @@ size_t PayloadBytes(const std::vector<raft::Entry>& entries) {
 }
 
 int64_t EndOf(const raft::Entry& entry) { return entry.base_offset + entry.record_count; }
+
+/// Leaves out the holes of a mirror. If nothing else was read, it returns where reading goes on.
+std::optional<int64_t> DropImportedHoles(std::vector<raft::Entry>& entries) {
+  if (entries.empty()) return std::nullopt;
+  const int64_t end = EndOf(entries.back());
+  std::erase_if(entries, [](const raft::Entry& entry) {
+    return storage::IsImportedHole(entry.payload.view());
+  });
+  return entries.empty() ? std::optional(end) : std::nullopt;
+}
 
 Error AskTheLeader() {
   return {ErrorCode::kNotLeader, "this follower cannot serve these records now; ask the leader"};
@@ -121,6 +132,10 @@ void Fetcher::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
   const int64_t end = EndFor(fetch);
   if (fetch.offset >= end) read->clear();
   while (!read->empty() && read->back().base_offset >= end) read->pop_back();
+  if (const std::optional<int64_t> behind = DropImportedHoles(*read)) {
+    fetch.offset = *behind;
+    return StartFetch(std::move(fetch));
+  }
   // Some clients ask for ever where a thinned batch has no record for them.
   if (!read->empty() && storage::EndOfRecords(read->front()) <= fetch.offset) {
     fetch.offset = EndOf(read->front());
@@ -246,6 +261,10 @@ void Fetcher::OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int6
   }
   if (read->is_pending && !read->is_deferred && fetch.awaits_bucket) {
     return fetch.done(Error{ErrorCode::kUnavailable, "the bucket is slow to answer; try again"});
+  }
+  if (const std::optional<int64_t> behind = DropImportedHoles(entries)) {
+    fetch.offset = *behind;
+    return StartFetch(std::move(fetch));
   }
   // The topic was compacted once, and has no record here.
   if (!read->is_pending &&

@@ -16,7 +16,7 @@ namespace jangada::server {
 namespace {
 
 constexpr size_t kBatchesInCommand = 1000;
-constexpr size_t kReadBytes = 1 << 20;
+constexpr size_t kLostReadBytes = 1 << 20;
 
 }  // namespace
 
@@ -89,7 +89,7 @@ void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Statu
     const int64_t next = read->back().base_offset + read->back().record_count;
     GiveUpBehindWrites(next, end_offset, std::move(done));
   };
-  replica_.ReadOffset(base_offset, kReadBytes, std::move(on_read));
+  replica_.ReadOffset(base_offset, kLostReadBytes, std::move(on_read));
 }
 
 void LostBatches::GiveUpBehindWrites(int64_t base_offset, int64_t end_offset,

@@ -317,6 +317,11 @@ void OffsetFinder::FindEpochEnd(int32_t epoch, Callback<Result<EpochEnd>> done) 
   const raft::Term current = replica_.status().term;
   if (epoch < 0 || static_cast<raft::Term>(epoch) > current) return done(EpochEnd{});
   const auto asked = static_cast<raft::Term>(epoch);
+  // An epoch of the source: a consumer that read further there than the copy reached goes back.
+  if (asked < std::min(current, core_.config().mirror_first_term)) {
+    const int64_t promoted_at = state_.mirror().promoted_at;
+    return done(EpochEnd{epoch, promoted_at < 0 ? state_.high_watermark() : promoted_at});
+  }
   if (asked < current) {
     const PartitionState::TermEnd end = state_.EndOf(asked);
     return done(EpochEnd{static_cast<int32_t>(end.term), end.end_offset});

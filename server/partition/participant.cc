@@ -206,6 +206,10 @@ void Participant::End(const TransactionEnd& end, Callback<Status> done) {
   }
   if (open == nullptr) {
     if (const std::optional<Status> answer = AnswerRepeatedMarker(end)) return done(*answer);
+    // A restore looks for the marker of a stamped commit, so that one is written in any case.
+    if (options_.is_mirror && options_.is_mirror() && !end.stamp.is_set()) {
+      return replica_->ReadBarrier(std::move(done));
+    }
   }
   // Also where nothing is open: only the commit proves that no other leader has opened it.
   WriteMarker(end, std::move(done));

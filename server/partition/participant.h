@@ -46,6 +46,8 @@ class Participant {
     raft::EntryType end_type = raft::EntryType::kCommand;
     /// See FindLostCommit; may be empty.
     std::function<void(const OpenTransaction&, Callback<Result<bool>>)> find_lost_commit = {};
+    /// Whether the log's offsets belong to the source of a mirror; may be empty.
+    std::function<bool()> is_mirror = {};
     int64_t max_timeout_ms = 0;  // for a transaction whose beginning was given up
   };
 

@@ -6,6 +6,7 @@
 #include "server/partition/bucket/bucket_leader.h"
 #include "server/partition/bucket/restorer.h"
 #include "server/partition/compactor.h"
+#include "server/partition/mirror/importer.h"
 
 namespace jangada::server {
 
@@ -74,7 +75,8 @@ Partition::Partition(const PartitionOptions& options, const ReplicaContext& cont
                      ReplicaObserver& observer)
     : state_(options.max_producers),
       core_(options, context, state_, &replica_),
-      appender_(core_),
+      fence_(core_),
+      appender_(core_, &fence_),
       fetcher_(core_),
       offset_finder_(core_),
       trimmer_(core_, std::bind_front(&Partition::Read, this)),
@@ -88,6 +90,7 @@ Partition::~Partition() = default;
 
 void Partition::OnCommand(const PartitionCommand& command) {
   if (std::holds_alternative<bucket::AdvanceWatermark>(command)) return;
+  if (std::holds_alternative<MirrorCommand>(command)) return;
   if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) lost_batches_.OnGivenUp(*give_up);
   if (const auto* open = std::get_if<queues::OpenQueue>(&command)) queues_.OnReplaced(open->id);
   if (const auto* close = std::get_if<queues::CloseQueue>(&command)) queues_.OnReplaced(close->id);
@@ -115,6 +118,8 @@ void Partition::OnLeaderReady() {
   restorer_ = has_bucket && core_.is_restoring() ? std::make_unique<Restorer>(core_) : nullptr;
   if (core_.is_restoring()) return;
   if (has_bucket) bucket_leader_ = std::make_unique<BucketLeader>(core_);
+  fence_.OnLeaderReady();
+  UpdateImporter();
   trimmer_.OnLeaderReady();
   producer_expiry_.OnLeaderReady();
   UpdateCompactor();
@@ -126,6 +131,8 @@ void Partition::OnLeaderReady() {
 void Partition::OnLeadershipLost() {
   trimmer_.OnLeadershipLost();
   producer_expiry_.OnLeadershipLost();
+  fence_.OnLeadershipLost();
+  importer_.reset();
   compactor_.reset();
   bucket_leader_.reset();
   restorer_.reset();
@@ -151,6 +158,12 @@ void Partition::UpdateCompactor() {
                          .uploader = bucket_leader_ ? &bucket_leader_->uploader : nullptr});
 }
 
+void Partition::UpdateImporter() {
+  if (importer_ != nullptr || !replica_.IsReadyLeader() || core_.is_restoring()) return;
+  if (core_.config().mirror_generation == 0 && state_.mirror().last.generation == 0) return;
+  importer_ = std::make_unique<Importer>(core_, &fence_, &trimmer_);
+}
+
 // ---- life ----
 
 Status Partition::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
@@ -169,6 +182,8 @@ void Partition::Remove(Callback<Status> done) {
 
 void Partition::UpdateConfig(const TopicConfig& config) {
   core_.UpdateConfig(config);
+  fence_.OnConfigChanged();
+  UpdateImporter();
   UpdateCompactor();
   trimmer_.OnConfigChanged();
 }
@@ -184,6 +199,19 @@ void Partition::UpdateTopic(const std::string& name, bool in_trash) {
 void Partition::Append(ProduceRequest request, Callback<Result<ProduceResult>> done) {
   if (core_.is_restoring()) return done(BeingRestored());
   appender_.Append(std::move(request), std::move(done));
+}
+
+void Partition::Import(ImportRequest request, Callback<Result<ImportResult>> done) {
+  if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  if (core_.is_restoring()) return done(BeingRestored());
+  const std::string& topic = core_.where().topic;
+  if (request.topic_id != core_.options().topic_id) {
+    return done(Error{ErrorCode::kUnknownTopic, "topic '" + topic + "' has another id now"});
+  }
+  if (importer_ == nullptr) {
+    return done(Error{ErrorCode::kFailedPrecondition, "topic '" + topic + "' is no mirror"});
+  }
+  importer_->Import(std::move(request), std::move(done));
 }
 
 void Partition::Read(FetchRequest request, Callback<Result<FetchResult>> done) {
@@ -242,6 +270,11 @@ Result<std::vector<ProducerDescription>> Partition::DescribeProducers() const {
                          .transaction_first_offset = open != nullptr ? open->first_offset : -1});
   }
   return described;
+}
+
+std::optional<MirrorView> Partition::DescribeMirror() const {
+  if (importer_ == nullptr || core_.in_trash()) return std::nullopt;
+  return importer_->View();
 }
 
 ReplicaCounters Partition::counters() const {

@@ -9,8 +9,8 @@
 // (surely not done), kUnavailable (about to lead, surely not done), kShuttingDown.
 //
 // Parts with their own state do the work: Appender, Fetcher, OffsetFinder, Trimmer, ProducerExpiry,
-// Compactor, LostBatches, PartitionQueues, BucketLeader and Restorer. They share a PartitionCore.
-// The partition hands them its calls and the events of its state machine.
+// Compactor, LostBatches, PartitionQueues, BucketLeader, Restorer, MirrorFence and Importer. They
+// share a PartitionCore. The partition hands them its calls and the events of its state machine.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,8 @@
 #include "server/partition/appender.h"
 #include "server/partition/fetcher.h"
 #include "server/partition/lost_batches.h"
+#include "server/partition/mirror/fence.h"
+#include "server/partition/mirror/requests.h"
 #include "server/partition/offset_finder.h"
 #include "server/partition/participant.h"
 #include "server/partition/partition_core.h"
@@ -42,6 +44,7 @@ namespace jangada::server {
 
 struct BucketLeader;
 class Compactor;
+class Importer;
 class Restorer;
 
 class Partition final : public ReplicatedLog {
@@ -70,8 +73,15 @@ class Partition final : public ReplicatedLog {
   /// they came. Also kCorruptRecord, kRecordTooLarge, kInvalidArgument, kUnsupportedVersion (the
   /// batch), kOutOfOrderSequence, kDuplicateSequence, kProducerFenced, kUnknownProducer (its
   /// producer), those of sequence_errors.h, kThrottled, kDiskFull (surely not done), kTimeout (fate
-  /// unknown). `request.where` is not looked at.
+  /// unknown), kFailedPrecondition (it is a mirror). `request.where` is not looked at.
   void Append(ProduceRequest request, Callback<Result<ProduceResult>> done);
+
+  /// Appends a source's batches at their offsets, if the log ends at `request.expected_end`, and
+  /// answers once they are applied. kFailedPrecondition: it is no mirror. kUnknownTopic: it has
+  /// another topic id. kThrottled, kDiskFull (surely not done), kTimeout (fate unknown).
+  void Import(ImportRequest request, Callback<Result<ImportResult>> done);
+  /// nullopt unless it leads a topic that is or was a mirror.
+  std::optional<MirrorView> DescribeMirror() const;
 
   /// Batches from the one that holds `request.offset` on, below the high watermark or the last
   /// stable offset. With less than `min_bytes` to give it waits up to `max_wait_us`, then answers
@@ -141,10 +151,12 @@ class Partition final : public ReplicatedLog {
   void OnLeaderReady();
   void OnLeadershipLost();
   void UpdateCompactor();
+  void UpdateImporter();
 
   PartitionState state_;  // the machine's; above the replica, which restores it
   PartitionCore core_;
 
+  MirrorFence fence_;
   Appender appender_;
   Fetcher fetcher_;
   OffsetFinder offset_finder_;
@@ -153,6 +165,7 @@ class Partition final : public ReplicatedLog {
   std::unique_ptr<Restorer> restorer_;
   std::unique_ptr<BucketLeader> bucket_leader_;
   std::unique_ptr<Compactor> compactor_;  // while it leads a compacted topic
+  std::unique_ptr<Importer> importer_;
   LostBatches lost_batches_;
   queues::PartitionQueues queues_;
 

@@ -3,6 +3,7 @@
 // the partition's shard.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -48,6 +49,10 @@ class PartitionCore {
 
   /// Then it takes no records and serves no reader, whatever its replica's role.
   bool is_restoring() const { return options_.awaits_restore && !state_.chunks().is_restored(); }
+  /// By the higher generation of the metadata and the applied log. See MirrorFence for appends.
+  bool is_mirror() const {
+    return IsMirrorGeneration(std::max(config_.mirror_generation, state_.mirror().last.generation));
+  }
   /// Counts the commands of queues that were applied here.
   uint64_t queue_changes() const { return queue_changes_; }
   void CountQueueChange() { ++queue_changes_; }

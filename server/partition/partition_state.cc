@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/replication/placeholders.h"
+#include "storage/record_batch/imported.h"
 #include "storage/record_batch/marker.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -19,55 +20,7 @@ constexpr uint8_t kStateWithDeletedRecordsEndVersion = 4;
 constexpr uint8_t kStateWithQueuesVersion = 5;
 constexpr uint8_t kStateWithChunksVersion = 6;
 constexpr uint8_t kStateWithCommitsVersion = 7;
-constexpr uint8_t kCommandVersion = 1;
-// Never renumber: on disk.
-constexpr uint8_t kTrim = 1;
-constexpr uint8_t kExpireProducers = 2;
-constexpr uint8_t kGiveUp = 3;
-constexpr uint8_t kBeginTransaction = 4;
-constexpr uint8_t kCompact = 5;
-constexpr uint8_t kTrimBehindRecords = 6;
-constexpr uint8_t kOpenQueue = 7;
-constexpr uint8_t kCloseQueue = 8;
-constexpr uint8_t kSettleQueue = 9;
-constexpr uint8_t kBucket = 10;
-constexpr uint8_t kAdvanceWatermark = 11;
-
-std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
-  GiveUpCommand command;
-  const uint64_t count = in.UnsignedVarint();
-  for (uint64_t i = 0; i < count && in.ok(); ++i) {
-    const GiveUpCommand::Batch batch{.position = {in.UnsignedVarint(), in.UnsignedVarint()},
-                                     .base_offset = in.Varint(),
-                                     .record_count = static_cast<int32_t>(in.Varint())};
-    if (batch.base_offset < 0 || batch.record_count <= 0) return std::nullopt;
-    command.batches.push_back(batch);
-  }
-  if (!in.AtEnd() || count == 0) return std::nullopt;
-  return command;
-}
-
-template <class Command>
-std::optional<PartitionCommand> DecodeFields(std::string_view bytes) {
-  fields::Reader in(bytes);
-  Command command;
-  in(command);
-  if (!in.AtEnd()) return std::nullopt;
-  return command;
-}
-
-std::optional<PartitionCommand> DecodeBucketCommand(std::string_view bytes) {
-  std::optional<PartitionCommand> command = DecodeFields<bucket::BucketCommand>(bytes);
-  constexpr auto kLast = bucket::BucketCommand::Kind::kRewriteFrom;
-  if (command && std::get<bucket::BucketCommand>(*command).kind > kLast) command.reset();
-  return command;
-}
-
-std::string EncodeFields(const auto& command) {
-  fields::Writer writer;
-  writer(command);
-  return std::move(writer.out);
-}
+constexpr uint8_t kMirroredStateVersion = 8;
 
 Error Damaged() {
   return {ErrorCode::kDataCorrupt,
@@ -75,88 +28,6 @@ Error Damaged() {
 }
 
 }  // namespace
-
-// ---- commands ----
-
-Bytes EncodeCommand(const PartitionCommand& command) {
-  std::string out;
-  AppendBig<uint8_t>(&out, kCommandVersion);
-  if (const auto* trim = std::get_if<TrimCommand>(&command)) {
-    AppendBig<uint8_t>(&out, trim->records_end ? kTrimBehindRecords : kTrim);
-    AppendVarint(&out, trim->offset);
-    if (trim->records_end) AppendVarint(&out, *trim->records_end);
-  } else if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) {
-    AppendBig<uint8_t>(&out, kGiveUp);
-    AppendUnsignedVarint(&out, give_up->batches.size());
-    for (const GiveUpCommand::Batch& batch : give_up->batches) {
-      AppendUnsignedVarint(&out, batch.position.index);
-      AppendUnsignedVarint(&out, batch.position.term);
-      AppendVarint(&out, batch.base_offset);
-      AppendVarint(&out, batch.record_count);
-    }
-  } else if (const auto* begun = std::get_if<BeginTransaction>(&command)) {
-    AppendBig<uint8_t>(&out, kBeginTransaction);
-    out += EncodeFields(*begun);
-  } else if (const auto* compact = std::get_if<CompactCommand>(&command)) {
-    AppendBig<uint8_t>(&out, kCompact);
-    out += EncodeFields(*compact);
-  } else if (const auto* open = std::get_if<queues::OpenQueue>(&command)) {
-    AppendBig<uint8_t>(&out, kOpenQueue);
-    out += EncodeFields(*open);
-  } else if (const auto* close = std::get_if<queues::CloseQueue>(&command)) {
-    AppendBig<uint8_t>(&out, kCloseQueue);
-    out += EncodeFields(*close);
-  } else if (const auto* settle = std::get_if<queues::SettleQueue>(&command)) {
-    AppendBig<uint8_t>(&out, kSettleQueue);
-    out += EncodeFields(*settle);
-  } else if (const auto* of_bucket = std::get_if<bucket::BucketCommand>(&command)) {
-    AppendBig<uint8_t>(&out, kBucket);
-    out += EncodeFields(*of_bucket);
-  } else if (const auto* advance = std::get_if<bucket::AdvanceWatermark>(&command)) {
-    AppendBig<uint8_t>(&out, kAdvanceWatermark);
-    out += EncodeFields(*advance);
-  } else {
-    const auto& expire = std::get<ExpireProducersCommand>(command);
-    AppendBig<uint8_t>(&out, kExpireProducers);
-    AppendUnsignedVarint(&out, expire.idle.size());
-    for (const Producers::Idle& idle : expire.idle) {
-      AppendVarint(&out, idle.producer_id);
-      AppendVarint(&out, idle.last_offset);
-    }
-  }
-  return Bytes(std::move(out));
-}
-
-std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
-  ByteReader in(payload);
-  if (in.Big<uint8_t>() != kCommandVersion) return std::nullopt;
-  const auto kind = in.Big<uint8_t>();
-  if (kind == kTrim || kind == kTrimBehindRecords) {
-    TrimCommand trim{in.Varint()};
-    if (kind == kTrimBehindRecords) trim.records_end = in.Varint();
-    if (!in.AtEnd() || trim.records_end.value_or(0) < 0) return std::nullopt;
-    return trim;
-  }
-  if (kind == kGiveUp) return DecodeGiveUp(in);
-  if (kind == kBeginTransaction) return DecodeFields<BeginTransaction>(in.Take(in.remaining()));
-  if (kind == kCompact) return DecodeFields<CompactCommand>(in.Take(in.remaining()));
-  if (kind == kOpenQueue) return DecodeFields<queues::OpenQueue>(in.Take(in.remaining()));
-  if (kind == kCloseQueue) return DecodeFields<queues::CloseQueue>(in.Take(in.remaining()));
-  if (kind == kSettleQueue) return DecodeFields<queues::SettleQueue>(in.Take(in.remaining()));
-  if (kind == kBucket) return DecodeBucketCommand(in.Take(in.remaining()));
-  if (kind == kAdvanceWatermark) {
-    return DecodeFields<bucket::AdvanceWatermark>(in.Take(in.remaining()));
-  }
-  if (kind != kExpireProducers) return std::nullopt;
-  ExpireProducersCommand expire;
-  const uint64_t count = in.UnsignedVarint();
-  for (uint64_t i = 0; i < count && in.ok(); ++i) {
-    const int64_t producer_id = in.Varint();
-    expire.idle.push_back({producer_id, in.Varint()});
-  }
-  if (!in.AtEnd()) return std::nullopt;
-  return expire;
-}
 
 // ---- applying entries ----
 
@@ -188,6 +59,10 @@ void PartitionState::ApplyRecords(const raft::Entry& entry) {
   }
   high_watermark_ = std::max(high_watermark_, entry.base_offset + entry.record_count);
   const Result<storage::BatchHeader> header = storage::ReadBatchHeader(entry.payload.view());
+  if (storage::IsImportedHole(entry.payload.view()) && entry.base_offset > 0) {
+    has_transactions_ = true;  // so the checkpoint says where the records end
+    return;
+  }
   if (!header.ok() || !header->transactional()) records_end_offset_ = high_watermark_;
   if (!header.ok()) {  // it is lost, and may have been an abort marker
     if (!transactions_.all().empty()) last_abort_offset_ = entry.base_offset;
@@ -259,6 +134,8 @@ void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& com
     ApplyBucket(entry.term, *of_bucket);
   } else if (const auto* advance = std::get_if<bucket::AdvanceWatermark>(&command)) {
     if (!pending_.is_unused()) pending_.Advance(*advance);
+  } else if (const auto* mirror = std::get_if<MirrorCommand>(&command)) {
+    mirror_.Apply(*mirror, high_watermark_);
   }
 }
 
@@ -346,9 +223,13 @@ std::optional<TimePeak> PartitionState::first_dirty_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  if (mirror_.last.generation > 0) {
+    AppendBig<uint8_t>(&out, kMirroredStateVersion);
+    AppendSized(&out, fields::Written(mirror_));
+  }
   if (!pending_.is_unused()) {
     AppendBig<uint8_t>(&out, kStateWithCommitsVersion);
-    AppendSized(&out, EncodeFields(pending_));
+    AppendSized(&out, fields::Written(pending_));
   }
   if (!chunks_.is_unused()) {
     AppendBig<uint8_t>(&out, kStateWithChunksVersion);
@@ -365,7 +246,7 @@ Bytes PartitionState::Encode() const {
   // A compacted partition's state goes before one of the older forms.
   if (compaction_.points().clean_point > 0) {
     AppendBig<uint8_t>(&out, kCompactedStateVersion);
-    AppendSized(&out, EncodeFields(compaction_));
+    AppendSized(&out, fields::Written(compaction_));
   }
   AppendBig<uint8_t>(&out, has_transactions_ ? kStateWithTransactionsVersion : kStateVersion);
   AppendUnsignedVarint(&out, epochs_.size());
@@ -404,10 +285,17 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   queues_ = {};
   chunks_ = bucket::BucketState::Unused(log_start_offset);
   pending_ = {};
+  mirror_ = {};
   if (state.empty()) return Status();
 
   ByteReader in(state);
   auto version = in.Big<uint8_t>();
+  if (version == kMirroredStateVersion) {
+    fields::Reader mirror(in.Sized());
+    mirror(mirror_);
+    version = in.Big<uint8_t>();
+    if (!in.ok() || !mirror.AtEnd() || mirror_.promoted_at > next_offset) return Damaged();
+  }
   if (version == kStateWithCommitsVersion) {
     fields::Reader pending(in.Sized());
     pending(pending_);

@@ -19,6 +19,7 @@
 #include "server/bucket/bucket_state.h"
 #include "server/bucket/pending_commits.h"
 #include "server/partition/compaction_state.h"
+#include "server/partition/mirror/log_state.h"
 #include "server/partition/open_transactions.h"
 #include "server/partition/producers.h"
 #include "server/partition/queues/queue_states.h"
@@ -55,8 +56,8 @@ struct GiveUpCommand {
 using PartitionCommand =
     std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction,
                  CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue,
-                 bucket::BucketCommand, bucket::AdvanceWatermark>;
-static_assert(std::variant_size_v<PartitionCommand> == 10,
+                 bucket::BucketCommand, bucket::AdvanceWatermark, MirrorCommand>;
+static_assert(std::variant_size_v<PartitionCommand> == 11,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 
@@ -140,6 +141,7 @@ class PartitionState {
   const queues::QueueStates& queues() const { return queues_; }
   const bucket::BucketState& chunks() const { return chunks_; }
   const bucket::PendingCommits<CommittedRecords>& pending() const { return pending_; }
+  const MirrorLogState& mirror() const { return mirror_; }
   /// The term that wrote `offset`; 0 when it was trimmed or is not there.
   raft::Term EpochOf(int64_t offset) const;
   const std::vector<EpochStart>& epochs() const { return epochs_; }
@@ -180,8 +182,8 @@ class PartitionState {
   // 3. Offsets ascend, timestamps descend.
   CompactQueue<TimePeak> peaks_;
   Producers producers_;
-  // 4. Until a transaction has written, none is open, records_end_offset_ is high_watermark_, and
-  // checkpoints keep the form that older programs read.
+  // 4. Until a transaction or a hole is written, none is open, records_end_offset_ is
+  // high_watermark_, and checkpoints keep the form that older programs read.
   bool has_transactions_ = false;
   OpenTransactions transactions_;
   int64_t records_end_offset_ = 0;
@@ -193,6 +195,7 @@ class PartitionState {
   queues::QueueStates queues_;
   bucket::BucketState chunks_;
   bucket::PendingCommits<CommittedRecords> pending_;
+  MirrorLogState mirror_;
 };
 
 }  // namespace jangada::server

@@ -42,6 +42,8 @@ struct ProduceRequest {
   std::shared_ptr<std::vector<int32_t>> keyless = {};
   /// A CallerKey (base/workers.h). The batches of one caller keep their order.
   uint64_t caller = 0;
+  /// If it is given, the batch is appended only at this offset. Not with a transaction.
+  std::optional<int64_t> expected_offset = {};
 };
 
 struct ProduceResult {
@@ -49,6 +51,8 @@ struct ProduceResult {
   int64_t log_append_time_ms = -1;  // -1 unless the topic stamps it
   int64_t log_start_offset = 0;
   bool duplicate = false;  // an idempotent producer's batch that was already in the log
+  /// Nothing was appended, because the partition ends here and not at the expected offset.
+  std::optional<int64_t> other_end = {};
 };
 
 struct FetchRequest {

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "server/bucket/bucket.h"
+#include "server/cluster/mirror_steps.h"
 #include "server/partition/bucket/chunk_retention.h"
 #include "server/partition/retention.h"
 #include "storage/timestamps.h"
@@ -55,6 +56,7 @@ void Trimmer::OnLeadershipLost() { core_.executor().Cancel(std::exchange(retenti
 void Trimmer::DeleteRecords(int64_t offset, int64_t backup_wait_us,
                             Callback<Result<int64_t>> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  if (core_.is_mirror()) return done(MirrorRefuses(core_.where().topic));
   if (core_.config().compacts && !core_.config().deletes_old) {
     return done(Error{ErrorCode::kFailedPrecondition,
                       "the topic is compacted, and its first records may be the last values of "
@@ -134,6 +136,7 @@ void Trimmer::ArmRetention() {
 /// Asks the store only when the answer may differ from the last one.
 void Trimmer::CheckRetention() {
   if (retention_under_way_ || !replica_.IsReadyLeader()) return;
+  if (core_.is_mirror()) return;  // its start follows the source's
   if (state_.log_start_offset() == state_.high_watermark()) return;
   const int64_t now_ms = core_.executor().WallNowMs();
   // A clock that was ahead has put the next look far off.

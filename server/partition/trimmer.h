@@ -22,6 +22,8 @@ class Trimmer {
 
   /// See Partition::DeleteRecords.
   void DeleteRecords(int64_t offset, int64_t backup_wait_us, Callback<Result<int64_t>> done);
+  /// Without the checks of DeleteRecords. REQUIRES: `offset` lies in the log, behind its start.
+  void ProposeTrim(int64_t offset, Callback<Result<int64_t>> done);
 
   void OnBatchApplied() { appended_since_check_ = true; }
   void OnConfigChanged();
@@ -41,7 +43,6 @@ class Trimmer {
   bool MayHoldInputOfPendingCommits(int64_t date_ms) const;
   void AwaitBackup(int64_t offset, int64_t date_ms, int64_t deadline_us,
                    Callback<Result<int64_t>> done);
-  void ProposeTrim(int64_t offset, Callback<Result<int64_t>> done);
   void ArmRetention();
   void CheckRetention();
   void ReadRetentionRows(int64_t high_watermark);

@@ -22,6 +22,7 @@ struct ValidBatch {
   std::shared_ptr<const CancellationToken> abandoned = {};  // see ProduceRequest
   std::shared_ptr<ProduceCall> call = {};
   std::shared_ptr<const TransactionClaim> transaction = {};
+  std::optional<int64_t> expected_offset = {};
 
   bool IsAbandoned() const { return abandoned != nullptr && abandoned->cancelled(); }
 };

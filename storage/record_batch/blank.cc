@@ -31,6 +31,15 @@ Bytes Sealed(std::string batch) {
   return Bytes(std::move(batch));
 }
 
+Bytes WithoutProducer(std::string batch) {
+  char* const attributes = &batch[kAttributesAt];
+  StoreBig(attributes, static_cast<int16_t>(LoadBig<int16_t>(attributes) & ~kTransactionalBit));
+  StoreBig<int64_t>(&batch[kProducerIdAt], kNoProducerId);
+  StoreBig<int16_t>(&batch[kProducerEpochAt], -1);
+  StoreBig<int32_t>(&batch[kBaseSequenceAt], -1);
+  return Sealed(std::move(batch));
+}
+
 Result<std::optional<Bytes>> BlankFirstRecords(std::string_view batch, int32_t count) {
   TRY_ASSIGN(const BatchHeader header, ReadBatchHeader(batch));
   if (header.record_count == 0) return std::optional<Bytes>();

@@ -19,28 +19,6 @@ Error Corrupt(const std::string& what) {
   return {ErrorCode::kCorruptRecord, "the batch is damaged: " + what + "; send it again"};
 }
 
-/// The header of a batch that fills `batch` exactly, of our version, its CRC right.
-Result<BatchHeader> CheckFrame(std::string_view batch) {
-  TRY_ASSIGN(BatchHeader header, ReadBatchHeader(batch));
-  if (header.magic != kMagicV2) {
-    return Error{ErrorCode::kUnsupportedVersion, "record batches must have magic 2, not " +
-                                                     std::to_string(header.magic) +
-                                                     "; use a newer client"};
-  }
-  if (header.batch_length < 0 || header.size() > batch.size()) {
-    return Corrupt("its length field says " + std::to_string(header.batch_length) + " but " +
-                   std::to_string(batch.size()) + " bytes came");
-  }
-  if (header.size() < batch.size()) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "exactly one record batch is taken at a time; send the "
-                 "others in requests of their own"};
-  }
-  if (Crc32c(batch.substr(kCrcCoversFrom)) != header.crc)
-    return Corrupt("its CRC32C does not match");
-  return header;
-}
-
 /// What a client may not say about its own batch.
 Status CheckAttributes(const BatchHeader& header) {
   const auto refuse = [](const char* why) { return Error{ErrorCode::kInvalidArgument, why}; };
@@ -107,6 +85,27 @@ Result<BatchHeader> ReadBatchHeader(std::string_view batch) {
   header.producer_epoch = in.Big<int16_t>();
   header.base_sequence = in.Big<int32_t>();
   header.record_count = in.Big<int32_t>();
+  return header;
+}
+
+Result<BatchHeader> CheckFrame(std::string_view batch) {
+  TRY_ASSIGN(BatchHeader header, ReadBatchHeader(batch));
+  if (header.magic != kMagicV2) {
+    return Error{ErrorCode::kUnsupportedVersion, "record batches must have magic 2, not " +
+                                                     std::to_string(header.magic) +
+                                                     "; use a newer client"};
+  }
+  if (header.batch_length < 0 || header.size() > batch.size()) {
+    return Corrupt("its length field says " + std::to_string(header.batch_length) + " but " +
+                   std::to_string(batch.size()) + " bytes came");
+  }
+  if (header.size() < batch.size()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "exactly one record batch is taken at a time; send the "
+                 "others in requests of their own"};
+  }
+  if (Crc32c(batch.substr(kCrcCoversFrom)) != header.crc)
+    return Corrupt("its CRC32C does not match");
   return header;
 }
 

@@ -52,6 +52,9 @@ struct BatchHeader {
 /// The header fields, unchecked beyond "61 bytes are there". kCorruptRecord if they are not.
 Result<BatchHeader> ReadBatchHeader(std::string_view batch);
 
+/// The header of a batch that fills `batch` exactly, of our version, its CRC right.
+Result<BatchHeader> CheckFrame(std::string_view batch);
+
 struct BatchLimits {
   size_t max_batch_bytes = 1048588;  // Kafka's default for message.max.bytes
   /// The records may expand to this, or to 16 times max_batch_bytes if that is more.

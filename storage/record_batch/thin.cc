@@ -7,6 +7,7 @@
 
 #include "base/coding.h"
 #include "storage/record_batch/blank.h"
+#include "storage/record_batch/imported.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/records.h"
 #include "storage/record_batch/repack.h"
@@ -38,6 +39,7 @@ Result<ThinnedBatch> ThinBatch(std::string_view batch, std::span<const int32_t> 
   thinned.removed = header.record_count - thinned.kept;
   if (thinned.kept == 0 || thinned.removed == 0) return thinned;
   TRY_ASSIGN(std::string bytes, Repack(batch, header.compression(), records));
+  if (IsImported(bytes)) StoreBig<int32_t>(bytes.data() + kLeaderEpochAt, -1);
   StoreBig(bytes.data() + kLastOffsetDeltaAt, last_delta);
   StoreBig(bytes.data() + kRecordCountAt, thinned.kept);
   // The sparse rows were made from the old header, and must stay upper bounds.

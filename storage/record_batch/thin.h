@@ -19,7 +19,7 @@ struct ThinnedBatch {
 /// The batch with only the records at the ascending offset deltas `kept`, and all from `kept_from`
 /// on. They are copied byte for byte. Base timestamp and producer stay, and the codec as Repack
 /// says. The header's last offset delta becomes the last survivor's, so a reader never meets an
-/// empty end. REQUIRES: the batch holds records.
+/// empty end. An imported batch loses its mark. REQUIRES: the batch holds records.
 Result<ThinnedBatch> ThinBatch(std::string_view batch, std::span<const int32_t> kept,
                                int32_t kept_from);
 

@@ -3,6 +3,7 @@
 // What it answers is what a target chooses: good answers, or one error for all. One thread.
 #pragma once
 
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,7 @@ class InstantBroker final : public server::Broker {
   InstantGroups& groups() override { return groups_; }
   InstantTransactions& transactions() override { return transactions_; }
   InstantQueues& queues() override { return queues_; }
+  server::MirrorBroker& mirrors() override { std::abort(); }  // no Kafka request comes there
 
   void Produce(server::ProduceRequest request,
                Callback<Result<server::ProduceResult>> done) override;

@@ -50,6 +50,7 @@ const RpcRule kRules[] = {
   {"Log/InitProducer", kNotOffered, {AnyTopic(kWrite)}},
   {"Log/Produce", kOffered,
       {Topic(kWrite, "topic"), Id(kWrite, "transactional_id", "transactional_id")}},
+  {"Log/AppendAt", kNotOffered, {Topic(kWrite, "produce.topic")}},
   {"Log/ProduceStream", kNotOffered,
       {Topic(kWrite, "produce.topic"),
        Id(kWrite, "produce.transactional_id", "produce.transactional_id")}},
@@ -122,6 +123,14 @@ const RpcRule kRules[] = {
       {"group", "queue"}},
   {"Queue/DeleteQueue", kChange, {Group(kDelete, "queue")}, {}, {"group", "queue"}},
 
+  {"Mirror/Follow", kNotOffered,
+      {NewTopic("topic"), Topic(kAlter, "topic"), Topic(kAlterConfigs, "topic")}, {},
+      {"topic", "topic", /*routine=*/true}},
+  {"Mirror/Import", kNotOffered, {Topic(kAlter, "partitions.topic"), Topic(kWrite, "partitions.topic")}},
+  {"Mirror/DescribeMirrors", kOffered, {}, {Topics("topics.name"), Topics("partitions.topic")}},
+  {"Mirror/Promote", kNotOffered, {Topic(kAlter, "topic")}, {}, {"topic", "topic"}},
+  {"Mirror/Demote", kNotOffered, {Topic(kAlter, "topic")}, {}, {"topic", "topic"}},
+
   {"Transactions/Init", kNotOffered, {Id(kWrite)}},
   {"Transactions/CommitOffsets", kNotOffered,
       {Id(kWrite), Group(kRead), Topic(kRead, "offsets.topic")}, {},
@@ -156,7 +165,7 @@ const RpcRule kRules[] = {
        Topics("transactions.partitions.topic"), Topics("cleanings.topic", kMaskTopic),
        Ids("cleanings.transactional_id", kClearId), Topics("awaiting_compaction.topic"),
        Groups("group_stalls.group"), Topics("group_stalls.topic", kMaskTopic),
-       Groups("queues.queue"), Topics("queues.topic", kMaskTopic)}},
+       Groups("queues.queue"), Topics("queues.topic", kMaskTopic), Topics("mirrors.topic")}},
 
   {"Maintenance/SetDrained", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
   {"Maintenance/CheckStop", kNotOffered, {Cluster(kDescribe), EveryTopic(kDescribe)}},

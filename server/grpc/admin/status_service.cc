@@ -12,6 +12,7 @@
 #include "jangada/v1/status.grpc.pb.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
+#include "server/broker/mirror_broker.h"
 #include "server/broker/queue_broker.h"
 #include "server/broker/transaction_broker.h"
 #include "server/diagnosis/diagnose.h"
@@ -25,6 +26,7 @@
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 #include "server/reports/compaction_report.h"
+#include "server/reports/mirror_report.h"
 #include "server/reports/node_reporter.h"
 #include "server/reports/queue_report.h"
 #include "server/reports/quota_report.h"
@@ -175,18 +177,24 @@ class StatusService {
       std::vector<TransactionDescription> transactions;
       std::vector<PartitionView> compacted;
       std::vector<QueueBacklog> queues;
+      std::vector<MirrorView> mirrors;
     };
-    const auto add = [report, now_ms = broker_.DateMs()](Led all) {
+    const auto add = [report, now_ms = broker_.DateMs(), metadata = broker_.metadata()](Led all) {
       AddLongTransactions(std::move(all.transactions), *report);
       AddTroubledCleanings(all.compacted, now_ms, *report);
       AddTroubledQueues(all.queues, *report);
+      AddMirrors(SumMirrors(all.mirrors, *metadata), *report);
     };
     const auto led = std::make_shared<Led>();
     const auto latch = std::make_shared<Latch>(
-        3,
+        4,
         [led, answer = IfInTime<Led>(add, std::move(done))]() mutable { answer(std::move(*led)); });
     broker_.queues().SurveyHere({}, [led, latch](QueueSurvey survey) {
       led->queues = std::move(survey.backlogs);
+      latch->Done();
+    });
+    broker_.mirrors().DescribeHere([led, latch](std::vector<MirrorView> views) {
+      led->mirrors = std::move(views);
       latch->Done();
     });
     DescribeCompactedPartitions(broker_, [led, latch](std::vector<PartitionView> views) {

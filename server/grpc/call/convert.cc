@@ -373,6 +373,7 @@ void ToProto(const TopicInfo& topic, const Broker& broker, v1::Topic* out) {
   out->mutable_configs()->insert(topic.configs.begin(), topic.configs.end());
   out->set_compacted(topic.compacts);
   out->set_awaits_compaction(AwaitsCompaction(topic));
+  out->set_is_mirror(topic.mirror.is_mirror());
 }
 
 int32_t ControllerOf(const Broker& broker) {

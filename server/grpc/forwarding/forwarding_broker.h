@@ -90,6 +90,7 @@ class ForwardingBroker {
                           Callback<Result<v1::ListTransactionsResponse>> done);
 
  private:
+  friend class MirrorLeaders;
   friend class ProduceQueue;
   friend class QueueLeaders;
 

@@ -14,6 +14,7 @@
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/group.grpc.pb.h"
 #include "jangada/v1/log.grpc.pb.h"
+#include "jangada/v1/mirror.grpc.pb.h"
 #include "jangada/v1/queue.grpc.pb.h"
 #include "jangada/v1/transaction.grpc.pb.h"
 
@@ -25,7 +26,7 @@ namespace jangada::server::grpc_api {
 
 struct Peer {
   explicit Peer(const std::shared_ptr<grpc::Channel>& to)
-      : channel(to), log(to), admin(to), groups(to), transactions(to), queues(to) {}
+      : channel(to), log(to), admin(to), groups(to), transactions(to), queues(to), mirrors(to) {}
 
   /// The last attempt to connect has failed. gRPC keeps trying.
   bool IsUnreachable() const {
@@ -38,6 +39,7 @@ struct Peer {
   v1::ConsumerGroup::Stub groups;
   v1::Transactions::Stub transactions;
   v1::Queue::Stub queues;
+  v1::Mirror::Stub mirrors;
 };
 
 class Peers {

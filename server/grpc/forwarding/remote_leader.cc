@@ -25,6 +25,21 @@ Result<FetchResult> FetchResultFrom(v1::FetchResponse response) {
   return result;
 }
 
+void AppendAt(const std::shared_ptr<Peer>& leader, v1::ProduceRequest produce,
+              int64_t expected_offset, const CallScope& scope,
+              Callback<Result<ProduceResult>> done) {
+  v1::AppendAtRequest forwarded;
+  *forwarded.mutable_produce() = std::move(produce);
+  forwarded.set_expected_offset(expected_offset);
+  Forward<LogAsync, v1::AppendAtRequest, v1::AppendAtResponse>(
+      leader, leader->log.async(), &LogAsync::AppendAt, std::move(forwarded), scope,
+      [done = std::move(done)](const Result<v1::AppendAtResponse>& response) mutable {
+        if (!response.ok()) return done(response.error());
+        if (response->appended()) return done(FromProto(response->ack()));
+        done(ProduceResult{.other_end = response->end_offset()});
+      });
+}
+
 Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response, int64_t timestamp_ms) {
   if (response.answers_size() != 1) {
     return Error{ErrorCode::kInternal,
@@ -67,6 +82,9 @@ v1::ProduceRequest ToForward(const ProduceRequest& request, int64_t timeout_us) 
 void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
              const CallScope& scope, Callback<Result<ProduceResult>> done) {
   v1::ProduceRequest forwarded = ToForward(request, scope.MicrosLeft());
+  if (request.expected_offset) {
+    return AppendAt(leader, std::move(forwarded), *request.expected_offset, scope, std::move(done));
+  }
   Forward<LogAsync, v1::ProduceRequest, v1::ProduceResponse>(
       leader, leader->log.async(), &LogAsync::Produce, std::move(forwarded), scope,
       [done = std::move(done)](Result<v1::ProduceResponse> response) mutable {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/invalid.h"
 #include "base/latch.h"
 #include "jangada/v1/log.grpc.pb.h"
 #include "server/grpc/call/answer_cost.h"
@@ -11,9 +12,11 @@
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/log/consume_call.h"
+#include "server/grpc/log/produce_admission.h"
 #include "server/grpc/log/produce_stream.h"
 #include "server/grpc/log/quota_pacer.h"
 #include "server/grpc/services.h"
+#include "storage/record_batch/record_batch.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -209,63 +212,79 @@ void FillAnswer(const ServiceContext& shared, const TopicPartition& where,
   answer->set_deleted_records_end_offset(listed->deleted_records_end_offset);
 }
 
-void ProduceTo(UnaryCall* call, TopicPartition where, const v1::ProduceRequest& request,
-               Callback<Result<ProduceResult>> done) {
-  auto batch = BatchFrom(request, call->broker().DateMs());
-  if (!batch.ok()) return done(batch.error());
-  ProduceRequest produce{
-      .where = std::move(where), .batch = std::move(*batch), .transaction = TransactionOf(request)};
-  call->forwarding().Produce(std::move(produce), call->scope(), std::move(done));
-}
+/// One Produce or AppendAt, which outlives the copies of this.
+struct UnaryProduce {
+  UnaryCall* call;
+  const v1::ProduceRequest* request;
+  v1::ProduceResponse* ack;
+  const v1::AppendAtRequest* conditional = nullptr;  // these two for AppendAt
+  v1::AppendAtResponse* outcome = nullptr;
+  size_t bytes = request->ByteSizeLong();
 
-void ProduceNow(UnaryCall* call, const v1::ProduceRequest* request, size_t bytes,
-                v1::ProduceResponse* response) {
-  ServiceContext& shared = call->shared();
-  if (!shared.produce_bytes.TryTake(bytes)) return call->Fail(Throttled(shared, call->client()));
-  auto finish = [&shared, call, bytes, response](const TopicPartition& where,
-                                                 const Result<ProduceResult>& result) {
-    shared.produce_bytes.Return(bytes);
-    if (!result.ok()) return call->Fail(result.error(), where);
-    ToProto(*result, where.partition, response);
-    call->Answer();
-  };
-  shared.forwarding.Resolve<int32_t>(
-      call->scope(),
-      [request, turn = shared.turn++](const ClusterMetadata& metadata) {
-        return PartitionFor(*request, metadata, turn);
-      },
-      [call, request, finish](Result<int32_t> partition) mutable {
-        if (!partition.ok())
-          return finish({request->topic(), request->partition()}, partition.error());
-        const TopicPartition where{request->topic(), *partition};
-        ProduceTo(call, where, *request,
-                  [where, finish](Result<ProduceResult> result) { finish(where, result); });
-      });
-}
-
-/// Each call is a new one, so it waits for the debt of those before it, for half of its time at
-/// most.
-void ProduceWithinQuota(UnaryCall* call, const v1::ProduceRequest* request,
-                        v1::ProduceResponse* response) {
-  const QuotaPacer pacer(call->shared(), call->admission(), call->scope(),
-                         quotas::Direction::kProduce);
-  const size_t bytes = request->ByteSizeLong();
-  const quotas::Receipt receipt =
-      pacer.Charge(bytes, std::max<int64_t>(call->scope().MicrosLeft() / 2, 0));
-  const int32_t debt_ms = quotas::ToMillis(receipt.earlier_debt_us);
-  if (!receipt.charged) {
-    return call->Fail(
-        {ErrorCode::kThrottled, "This client is over its quota of produced bytes: try again in " +
-                                    std::to_string(debt_ms) + " ms, or see `jangada quota list`."});
+  void Begin() const {
+    const auto limit_us = WaitOf("timeout_ms", request->timeout_ms(), kDefaultCallUs, kMaxCallUs);
+    call->SetTimeLimit(limit_us.ok() ? *limit_us : 0);
+    if (!call->Passes(CheckProduce(*request))) return;
+    AdmitProduce(call, bytes, [*this](int32_t throttled_ms) {
+      ack->set_throttle_time_ms(throttled_ms);
+      ChoosePartition();
+    });
   }
-  if (debt_ms == 0) return ProduceNow(call, request, bytes, response);
-  response->set_throttle_time_ms(debt_ms);
-  pacer.Await(pacer.PauseFor(receipt.earlier_debt_us), [call, request, bytes, response] {
-    if (call->scope().cancellation->cancelled()) {
-      return call->Fail({ErrorCode::kUnavailable, "The call was cancelled: nothing was appended."});
+
+  void ChoosePartition() const {
+    call->forwarding().Resolve<int32_t>(
+        call->scope(),
+        [request = request, turn = call->shared().turn++](const ClusterMetadata& metadata) {
+          return PartitionFor(*request, metadata, turn);
+        },
+        [*this](const Result<int32_t>& partition) {
+          if (partition.ok()) return Append({request->topic(), *partition});
+          Finish({request->topic(), request->partition()}, partition.error());
+        });
+  }
+
+  void Append(const TopicPartition& where) const {
+    Result<Bytes> batch = BatchFrom(*request, call->broker().DateMs());
+    if (!batch.ok()) return Finish(where, batch.error());
+    ProduceRequest produce{
+        .where = where, .batch = *std::move(batch), .transaction = TransactionOf(*request)};
+    if (conditional != nullptr) produce.expected_offset = conditional->expected_offset();
+    call->forwarding().Produce(
+        std::move(produce), call->scope(),
+        [*this, where](const Result<ProduceResult>& result) { Finish(where, result); });
+  }
+
+  void Finish(const TopicPartition& where, const Result<ProduceResult>& result) const {
+    call->shared().produce_bytes.Return(bytes);
+    if (!result.ok()) return call->Fail(result.error(), where);
+    if (result->other_end) {
+      outcome->clear_ack();
+      outcome->set_end_offset(*result->other_end);
+      return call->Answer();
     }
-    call->Continue([=] { ProduceNow(call, request, bytes, response); });
-  });
+    ToProto(*result, where.partition, ack);
+    if (outcome != nullptr) {
+      const auto header = storage::ReadBatchHeader(request->batch());
+      outcome->set_appended(true);
+      outcome->set_end_offset(result->base_offset +
+                              (header.ok() ? header->record_count : request->records_size()));
+    }
+    call->Answer();
+  }
+};
+
+Status CheckAppendAt(const v1::AppendAtRequest& request) {
+  const v1::ProduceRequest& produce = request.produce();
+  if (!request.has_expected_offset() || request.expected_offset() < 0) {
+    return Invalid("expected_offset must be given, and be 0 or more.");
+  }
+  if (!produce.has_partition() || produce.partition() < 0) {
+    return Invalid("partition is missing: an offset belongs to one partition.");
+  }
+  if (!produce.transactional_id().empty()) {
+    return Invalid("AppendAt is not possible in a transaction, which could still be aborted.");
+  }
+  return {};
 }
 
 void ServeInitProducer(UnaryCall* call, const v1::InitProducerRequest*,
@@ -281,10 +300,13 @@ void ServeInitProducer(UnaryCall* call, const v1::InitProducerRequest*,
 
 void ServeProduce(UnaryCall* call, const v1::ProduceRequest* request,
                   v1::ProduceResponse* response) {
-  const auto limit_us = WaitOf("timeout_ms", request->timeout_ms(), kDefaultCallUs, kMaxCallUs);
-  call->SetTimeLimit(limit_us.ok() ? *limit_us : 0);
-  if (!call->Passes(CheckProduce(*request))) return;
-  ProduceWithinQuota(call, request, response);
+  UnaryProduce{call, request, response}.Begin();
+}
+
+void ServeAppendAt(UnaryCall* call, const v1::AppendAtRequest* request,
+                   v1::AppendAtResponse* response) {
+  if (!call->Passes(CheckAppendAt(*request))) return;
+  UnaryProduce{call, &request->produce(), response->mutable_ack(), request, response}.Begin();
 }
 
 void ServeFetch(UnaryCall* call, const v1::FetchRequest* request, v1::FetchResponse* response) {
@@ -317,6 +339,7 @@ void AddLogService(Router& router) {
   router.AddService<v1::Log>();
   router.AddUnary(ServeInitProducer);
   router.AddUnary(ServeProduce);
+  router.AddUnary(ServeAppendAt);
   router.AddUnary(ServeFetch);
   router.AddUnary(ServeListOffsets);
   router.AddStream<v1::ProduceStreamRequest>(

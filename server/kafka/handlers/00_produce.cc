@@ -166,6 +166,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
 
   Code CodeFor(const Part& part, const Result<ProduceResult>& result) const {
     if (result.ok()) return Code::kNone;
+    if (result.error().code == ErrorCode::kFailedPrecondition) return Code::kPolicyViolation;
     return part.transactional ? ReportTransactionError(call_, result.error())
                               : CodeOf(result.error().code);
   }

@@ -36,6 +36,10 @@ void HandleAddPartitionsToTxn(Call<AddPartitionsToTxnRequest> call) {
     if (!CheckTopicName(topic.name).ok()) {
       return call.Answer(ResponseOf(asked, Code::kInvalidTopic));
     }
+    const auto known = call.broker().metadata()->FindTopic(topic.name);
+    if (known != nullptr && known->mirror.is_mirror()) {
+      return call.Answer(ResponseOf(asked, Code::kPolicyViolation));
+    }
     for (const int32_t partition : topic.partitions) {
       add.partitions.push_back({topic.name, partition});
     }

@@ -4,6 +4,7 @@
 
 #include "base/latch.h"
 #include "server/broker/partition_share.h"
+#include "server/cluster/mirror_steps.h"
 #include "server/cluster/topic_config.h"
 #include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/handlers.h"
@@ -31,6 +32,9 @@ void Check(const Broker& broker, const TopicToGrow& asked, GrownTopic* answer) {
   const auto topic = broker.metadata()->FindTopic(asked.name);
   if (topic == nullptr) {
     return Refuse(answer, Code::kUnknownTopicOrPartition, "there is no topic '" + asked.name + "'");
+  }
+  if (topic->mirror.is_mirror()) {
+    return Refuse(answer, Code::kPolicyViolation, MirrorRefuses(asked.name).message);
   }
   const auto now = static_cast<int32_t>(topic->partitions.size());
   if (asked.count <= now || asked.count > kMaxPartitionsOfTopic) {

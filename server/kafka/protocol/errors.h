@@ -71,6 +71,7 @@ enum class Code : int16_t {
   kFencedLeaderEpoch = 74,
   kUnknownLeaderEpoch = 75,
   kUnsupportedCompressionType = 76,
+  kOffsetNotAvailable = 78,
   kMemberIdRequired = 79,
   kPreferredLeaderNotAvailable = 80,
   kGroupMaxSizeReached = 81,

@@ -22,6 +22,30 @@ struct RequestHeader {
   }
 };
 
+/// A client's side: the frame of a request, with its length.
+template <class Request>
+std::vector<Bytes> RequestFrame(const Request& request, const RequestHeader& header) {
+  Writer writer;
+  writer.WriteMessage(header);
+  const bool flexible = header.version >= Request::kFlexibleSince;
+  writer.SetVersion(header.version, flexible);
+  if (flexible) writer.NoTags();
+  writer.WriteMessage(request);
+  return writer.Finish();
+}
+
+/// A client's side: `reader` stands behind the correlation id, and says whether it went well.
+template <class Request>
+typename Request::Response ReadResponse(Reader& reader, int16_t version) {
+  const bool flexible = version >= Request::kFlexibleSince;
+  reader.SetVersion(version, flexible);
+  constexpr int16_t kApiVersions = 18;  // whose header never is flexible
+  if (flexible && Request::kKey != kApiVersions) reader.SkipTags();
+  typename Request::Response response;
+  reader.ReadMessage(response);
+  return response;
+}
+
 /// How a response is to be written.
 struct ResponseFormat {
   int32_t correlation_id = 0;

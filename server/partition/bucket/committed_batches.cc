@@ -4,9 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/coding.h"
 #include "storage/record_batch/blank.h"
-#include "storage/record_batch/layout.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::server {
@@ -18,16 +16,6 @@ bool IsAborted(const raft::Entry& entry, const storage::BatchHeader& header,
            return one.producer_id == header.producer_id && one.first_offset <= entry.base_offset &&
                   entry.base_offset < one.marker_offset;
          });
-}
-
-Bytes WithoutProducer(std::string batch) {
-  char* const attributes = &batch[storage::kAttributesAt];
-  StoreBig(attributes,
-           static_cast<int16_t>(LoadBig<int16_t>(attributes) & ~storage::kTransactionalBit));
-  StoreBig<int64_t>(&batch[storage::kProducerIdAt], storage::kNoProducerId);
-  StoreBig<int16_t>(&batch[storage::kProducerEpochAt], -1);
-  StoreBig<int32_t>(&batch[storage::kBaseSequenceAt], -1);
-  return storage::Sealed(std::move(batch));
 }
 
 }  // namespace
@@ -45,7 +33,7 @@ Result<std::vector<raft::Entry>> CommittedBatches(const bucket::RemoteRecords& r
     batches.push_back({.type = raft::EntryType::kRecords,
                        .base_offset = entry.base_offset,
                        .record_count = header->last_offset_delta + 1,
-                       .payload = WithoutProducer(entry.payload.ToString())});
+                       .payload = storage::WithoutProducer(entry.payload.ToString())});
   }
   return batches;
 }

@@ -12,6 +12,7 @@
 #include "server/bucket/bucket.h"
 #include "server/bucket/keys.h"
 #include "server/partition/bucket/committed_batches.h"
+#include "server/partition/holes.h"
 #include "storage/record_batch/blank.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/marker.h"
@@ -73,22 +74,17 @@ void Restorer::End(const Status& status) {
 
 // ---- appending ----
 
-/// Kafka's clients cannot get past a last batch that has no record: some deliver the records before
-/// it again and again. So the last offset that readers can reach holds a marker of no transaction.
 void Restorer::QueueHoleTo(int64_t offset) {
   const bool ends_log =
       offset == backup_->end_offset && offset > std::max(queued_to_, LocalStart());
   const int64_t empty_to = ends_log ? offset - 1 : offset;
   while (queued_to_ < empty_to) {
-    const auto count = static_cast<int32_t>(
-        std::min<int64_t>(empty_to - queued_to_, std::numeric_limits<int32_t>::max()));
+    const int32_t count = OffsetsOfHoleEntry(empty_to - queued_to_);
     queued_.push_back({.record_count = count, .payload = storage::EmptyBatch(count)});
     queued_to_ += count;
   }
   if (!ends_log) return;
-  const storage::Marker end{
-      .producer_id = storage::kNoProducerId, .epoch = -1, .timestamp_ms = core_.context().DateMs()};
-  queued_.push_back({.record_count = 1, .payload = storage::EncodeMarker(end)});
+  queued_.push_back(EndOfHole(core_.context().DateMs()));
   queued_to_ = offset;
 }
 

@@ -29,6 +29,8 @@ class BrokerInterceptor final : public Broker {
   /// Passes nothing on any more. The real broker may still call back what it was given before.
   void Stop() { thread_.Stop(); }
 
+  MirrorBroker& mirrors() override { return real_.mirrors(); }
+
   // ---- partitions ----
   /// Asked before each produce; an error is answered in place of it.
   void FailProduce(std::function<std::optional<Error>(const ProduceRequest&)> fail);

@@ -19,16 +19,10 @@ inline std::string Join(const std::vector<Bytes>& pieces) {
 /// A request with its length.
 template <class Request>
 std::string EncodeRequest(const Request& request, int16_t version, int32_t correlation_id = 7) {
-  Writer writer;
-  writer.WriteMessage(RequestHeader{.key = Request::kKey,
-                                    .version = version,
-                                    .correlation_id = correlation_id,
-                                    .client_id = "test"});
-  const bool flexible = version >= Request::kFlexibleSince;
-  writer.SetVersion(version, flexible);
-  if (flexible) writer.NoTags();
-  writer.WriteMessage(request);
-  return Join(writer.Finish());
+  return Join(RequestFrame(request, {.key = Request::kKey,
+                                     .version = version,
+                                     .correlation_id = correlation_id,
+                                     .client_id = "test"}));
 }
 
 /// From a response with its length.
@@ -40,12 +34,7 @@ inline int32_t CorrelationIdOf(const std::string& frame) {
 template <class Request>
 typename Request::Response DecodeResponse(const std::string& frame, int16_t version) {
   Reader reader(Bytes::Copy(std::string_view(frame).substr(8)));
-  const bool flexible = version >= Request::kFlexibleSince;
-  reader.SetVersion(version, flexible);
-  constexpr int16_t kApiVersions = 18;  // whose header never is flexible
-  if (flexible && Request::kKey != kApiVersions) reader.SkipTags();
-  typename Request::Response response;
-  reader.ReadMessage(response);
+  auto response = ReadResponse<Request>(reader, version);
   EXPECT_TRUE(reader.ok()) << reader.Why();
   EXPECT_EQ(reader.remaining(), 0u);
   return response;

@@ -3,7 +3,7 @@ jangada_library(jangada_test_cluster
   SOURCES test_cluster.cc virtual_world.cc
   PUBLIC jangada_cleaner jangada_partition jangada_mem_log_store jangada_record_batch)
 
-foreach(name partition partition_state partition_waiting producers retention timestamp_limits unknown_producers)
+foreach(name mirror partition partition_state partition_waiting producers retention timestamp_limits unknown_producers)
   jangada_test(${name}_test SOURCES ${name}_test.cc LIBS jangada_test_cluster)
 endforeach()
 jangada_test(idempotence_test SOURCES idempotence_test.cc repeated_batches_test.cc LIBS jangada_test_cluster)

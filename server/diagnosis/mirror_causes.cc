@@ -1,0 +1,134 @@
+// The causes that concern mirrored topics: a partition that is stopped, a process that is silent,
+// records that were missed, and how far the copies are behind. Each kind has one line.
+#include <algorithm>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/diagnosis/cause_list.h"
+
+namespace jangada::diagnosis {
+namespace {
+
+using Sum = v1::MirrorSum;
+
+/// The nodes' sums that have something in common.
+struct Mirrors {
+  std::vector<const Sum*> sums;
+  bool is_cut = false;  // the reports do not name all
+
+  Mirrors Where(const auto& holds) const {
+    Mirrors found{.is_cut = is_cut};
+    for (const Sum* sum : sums) {
+      if (holds(*sum)) found.sums.push_back(sum);
+    }
+    return found;
+  }
+  int64_t Total(auto field) const {
+    int64_t total = 0;
+    for (const Sum* sum : sums) total += (sum->*field)();
+    return total;
+  }
+  int64_t Greatest(auto field) const {
+    int64_t greatest = 0;
+    for (const Sum* sum : sums) greatest = std::max<int64_t>(greatest, (sum->*field)());
+    return greatest;
+  }
+  /// "customers and orders"
+  std::string Topics() const {
+    std::set<std::string> names;
+    for (const Sum* sum : sums) names.insert(sum->topic());
+    return Listed({names.begin(), names.end()}) + (is_cut ? ", at least" : "");
+  }
+};
+
+Finding StoppedMirrors(const Mirrors& stopped) {
+  const Sum& first = *stopped.sums.front();
+  const int64_t partitions = stopped.Total(&Sum::stopped_partitions);
+  std::string what =
+      "mirroring has stopped in " + first.topic() + "/" + std::to_string(first.stopped_partition());
+  if (partitions > 1) what += " and " + Counted(partitions - 1, "more {partition|partitions}");
+  std::string reason = first.stop_reason();
+  std::ranges::replace_if(
+      reason, [](unsigned char c) { return c < ' ' || c > '~' || c == '{' || c == '}'; }, '?');
+  return {.kind = "mirror_stopped",
+          .what = what,
+          .impact = reason,
+          .partitions = static_cast<int32_t>(partitions),
+          .next = "see: jangada mirror status"};
+}
+
+Finding SilentMirrors(const Mirrors& silent) {
+  return {.kind = "mirror_silent",
+          .what = "no process has mirrored " + silent.Topics(),
+          .for_ms = silent.Greatest(&Sum::silent_ms),
+          .impact = "the copies fall behind their source",
+          .partitions = static_cast<int32_t>(silent.Total(&Sum::silent_partitions)),
+          .next =
+              "start `jangada mirror run`, or read why it fails; if the source is lost: "
+              "jangada mirror promote --source-lost"};
+}
+
+Finding SkippingMirrors(const Mirrors& skipping) {
+  return {.kind = "mirror_missed_records",
+          .what = "the source deleted up to " +
+                  Counted(skipping.Total(&Sum::skipped_offsets), "{record|records}") + " of " +
+                  skipping.Topics() + " that had not been mirrored",
+          .impact = "consumers that had not read them have missed them",
+          .next = "keep the mirror running, or raise the source's retention"};
+}
+
+Finding UnverifiedMirrors(const Mirrors& unverified) {
+  return {.kind = "mirror_needs_verify",
+          .what = "the mirror of " + unverified.Topics() +
+                  " was behind for longer than delete.retention.ms",
+          .impact = "keys that the source deleted may live on here",
+          .partitions = static_cast<int32_t>(unverified.Total(&Sum::unverified_partitions)),
+          .next = "compare them: jangada mirror verify"};
+}
+
+Finding RunningMirrors(const Mirrors& running) {
+  return {.kind = "mirroring",
+          .severity = v1::Cause::NOTICE,
+          .what = "the mirror of " + running.Topics() + " is " +
+                  Counted(running.Total(&Sum::lag_records), "{record|records}") + " and " +
+                  std::to_string(running.Greatest(&Sum::lag_ms) / 1000) + " s behind its source",
+          .impact = "producers are refused there",
+          .partitions = static_cast<int32_t>(running.Total(&Sum::partitions)),
+          .next = "see: jangada mirror status"};
+}
+
+Finding DemotedMirrors(const Mirrors& demoted) {
+  return {
+      .kind = "topics_demoted",
+      .severity = v1::Cause::NOTICE,
+      .what = "nothing is mirrored into the demoted " + demoted.Topics(),
+      .impact = "producers are refused there, and retention is off",
+      .partitions = static_cast<int32_t>(demoted.Total(&Sum::partitions)),
+      .next = "start `jangada mirror run`, or take it back: jangada mirror promote --source-lost"};
+}
+
+}  // namespace
+
+void FindMirrorCauses(const Assessment& all, CauseList& causes) {
+  Mirrors mirrors;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
+    mirrors.is_cut |= node.report->more_mirrors();
+    for (const Sum& sum : node.report->mirrors()) mirrors.sums.push_back(&sum);
+  }
+  const auto add = [&](Finding (*describe)(const Mirrors&), const auto& holds) {
+    const Mirrors found = mirrors.Where(holds);
+    if (!found.sums.empty()) causes.Add(describe(found));
+  };
+  add(StoppedMirrors, [](const Sum& sum) { return sum.stopped_partitions() > 0; });
+  add(SilentMirrors, [](const Sum& sum) { return sum.silent_partitions() > 0; });
+  add(SkippingMirrors, [](const Sum& sum) { return sum.skipped_offsets() > 0; });
+  add(UnverifiedMirrors, [](const Sum& sum) { return sum.unverified_partitions() > 0; });
+  add(RunningMirrors, [](const Sum& sum) {
+    return sum.has_source() && sum.stopped_partitions() + sum.silent_partitions() == 0;
+  });
+  add(DemotedMirrors, [](const Sum& sum) { return !sum.has_source(); });
+}
+
+}  // namespace jangada::diagnosis

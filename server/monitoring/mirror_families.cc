@@ -1,0 +1,40 @@
+#include "server/monitoring/mirror_families.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+
+namespace jangada::server {
+
+void AddMirrorFamilies(const std::vector<MirrorSum>& sums, bool names_topics,
+                       std::vector<Family>& out) {
+  const auto add = [&](const char* name, const char* help, const auto& value_of,
+                       const auto& combine) {
+    std::map<Labels, double> series;
+    for (const MirrorSum& sum : sums) {
+      if (!sum.has_source) continue;
+      double& value = series[names_topics ? Labels{{"topic", sum.topic}} : Labels()];
+      value = combine(value, static_cast<double>(std::invoke(value_of, sum)));
+    }
+    Family& family = out.emplace_back(name, MetricType::kGauge, help);
+    for (const auto& [labels, value] : series) family.Add(labels, value);
+  };
+  add("jangada_mirror_lag_records", "Offsets that the source has beyond the copy.",
+      &MirrorSum::lag_records, std::plus());
+  add(
+      "jangada_mirror_lag_seconds",
+      "The copy may lack what the source has received within so long.",
+      [](const MirrorSum& sum) { return static_cast<double>(sum.lag_ms) / 1e3; }, std::ranges::max);
+  add("jangada_mirror_stopped_partitions", "Partitions that the mirroring process has stopped.",
+      &MirrorSum::stopped_partitions, std::plus());
+  add("jangada_mirror_silent_partitions", "Partitions that no process has reported for 45 s.",
+      &MirrorSum::silent_partitions, std::plus());
+  add("jangada_mirror_unverified_partitions", "Partitions that may have missed tombstones.",
+      &MirrorSum::unverified_partitions, std::plus());
+  add("jangada_mirror_missed_offsets",
+      "Offsets that the source deleted before they were copied, within the last hour.",
+      &MirrorSum::skipped_offsets, std::plus());
+}
+
+}  // namespace jangada::server

@@ -1,0 +1,33 @@
+#include "server/monitoring/port_families.h"
+
+namespace jangada::server {
+
+void AddPortFamilies(const NodeStats& stats, std::vector<Family>& out) {
+  using enum MetricType;
+  const auto add = [&out](MetricType type, const char* name, const char* help, auto value) {
+    out.emplace_back(name, type, help).Add(static_cast<double>(value));
+  };
+  const auto add_by_port = [&out](const char* name, const char* help, const auto& counts) {
+    Family& family = out.emplace_back(name, kCounter, help);
+    for (const auto& [port, count] : counts)
+      family.Add({{"port", port}}, static_cast<double>(count));
+  };
+  const TlsStats& tls = stats.tls;
+  Family& days = out.emplace_back("jangada_tls_certificate_days_left", kGauge,
+                                  "Until the node's certificate or its authority expires.");
+  if (tls.days_left) days.Add(*tls.days_left);
+  add(kCounter, "jangada_tls_reloads_total", "Changes of the TLS files that took effect.",
+      tls.reloads);
+  add(kGauge, "jangada_tls_files_refused", "The TLS files have changed and cannot be used.",
+      tls.files_refused);
+  add_by_port("jangada_tls_failed_handshakes_total", "Failed TLS handshakes.",
+              tls.failed_handshakes);
+  add_by_port("jangada_tls_plaintext_connections_total",
+              "Connections that a port in transition took without TLS.", tls.plaintext_connections);
+  add(kCounter, "jangada_http_requests_total", "HTTP requests that were answered.",
+      stats.http.requests);
+  add(kCounter, "jangada_http_refused_connections_total",
+      "HTTP connections that were closed because there were too many.", stats.http.refused);
+}
+
+}  // namespace jangada::server

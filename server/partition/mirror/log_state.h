@@ -1,0 +1,41 @@
+// What the log of a partition says about mirroring: a part of PartitionState, and the command that
+// changes it. From kMirrorFeatureLevel on. Never changes silently: docs/storage-format.md. Plain
+// values.
+#pragma once
+
+#include <cstdint>
+
+#include "server/cluster/mirror_state.h"
+
+namespace jangada::server {
+
+struct MirrorCommand {
+  uint64_t generation = 0;  // see MirrorState
+  /// The copy has every record that the source had at this date; -1: not known.
+  int64_t complete_ms = -1;
+  /// Below this offset the copy may lack tombstones; 0: it lacks none.
+  int64_t unverified_end = 0;
+
+  static void Fields(auto& m, auto& v) { v(m.generation), v(m.complete_ms), v(m.unverified_end); }
+  friend bool operator==(const MirrorCommand&, const MirrorCommand&) = default;
+};
+
+struct MirrorLogState {
+  MirrorCommand last = {};
+  int64_t promoted_at = -1;  // the log's end at its first promotion; -1: there was none
+
+  void Apply(const MirrorCommand& command, int64_t high_watermark) {
+    if (command.generation < last.generation) return;
+    last = command;
+    if (!IsMirrorGeneration(last.generation)) {
+      if (promoted_at < 0) promoted_at = high_watermark;
+    } else if (promoted_at == high_watermark) {
+      promoted_at = -1;  // a promotion that is undone before the first write does not count
+    }
+  }
+
+  static void Fields(auto& m, auto& v) { v(m.last), v(m.promoted_at); }
+  friend bool operator==(const MirrorLogState&, const MirrorLogState&) = default;
+};
+
+}  // namespace jangada::server

@@ -1,0 +1,69 @@
+#include "server/reports/mirror_report.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "jangada/v1/mirror.pb.h"
+#include "jangada/v1/status.pb.h"
+
+namespace jangada::server {
+
+void WriteMirrorView(const MirrorView& view, v1::MirrorPartition* out) {
+  out->set_topic(view.topic);
+  out->set_partition(view.partition);
+  out->set_leader_epoch(view.leader_epoch);
+  out->set_generation(view.generation);
+  out->set_start_offset(view.start_offset);
+  out->set_end_offset(view.end_offset);
+  out->set_records_end_offset(view.records_end_offset);
+  out->set_lag_records(view.lag_records);
+  out->set_lag_ms(view.lag_ms);
+  out->set_silent_ms(view.silent_ms);
+  out->set_stop_reason(view.stop_reason);
+  out->set_skipped_offsets(view.skipped_offsets);
+  out->set_needs_verify(view.needs_verify);
+}
+
+MirrorView ReadMirrorView(const v1::MirrorPartition& in) {
+  return {.topic = in.topic(),
+          .partition = in.partition(),
+          .leader_epoch = in.leader_epoch(),
+          .generation = in.generation(),
+          .start_offset = in.start_offset(),
+          .end_offset = in.end_offset(),
+          .records_end_offset = in.records_end_offset(),
+          .lag_records = in.lag_records(),
+          .lag_ms = in.lag_ms(),
+          .silent_ms = in.silent_ms(),
+          .stop_reason = in.stop_reason(),
+          .skipped_offsets = in.skipped_offsets(),
+          .needs_verify = in.needs_verify()};
+}
+
+void WriteMirrorSum(const MirrorSum& sum, v1::MirrorSum* out) {
+  out->set_topic(sum.topic);
+  out->set_partitions(sum.partitions);
+  out->set_has_source(sum.has_source);
+  out->set_lag_records(sum.lag_records);
+  out->set_lag_ms(sum.lag_ms);
+  out->set_silent_partitions(sum.silent_partitions);
+  out->set_silent_ms(sum.silent_ms);
+  out->set_stopped_partitions(sum.stopped_partitions);
+  out->set_stopped_partition(sum.stopped_partition);
+  out->set_stop_reason(sum.stop_reason);
+  out->set_skipped_offsets(sum.skipped_offsets);
+  out->set_unverified_partitions(sum.unverified_partitions);
+}
+
+void AddMirrors(std::vector<MirrorSum> sums, v1::NodeReport& report) {
+  constexpr size_t kMostReportedMirrors = 100;
+  std::ranges::stable_sort(sums, std::greater(), [](const MirrorSum& sum) {
+    return std::tuple(sum.stopped_partitions > 0, sum.unverified_partitions > 0,
+                      sum.skipped_offsets > 0, sum.silent_partitions > 0, sum.lag_ms);
+  });
+  report.set_more_mirrors(sums.size() > kMostReportedMirrors);
+  if (report.more_mirrors()) sums.resize(kMostReportedMirrors);
+  for (const MirrorSum& sum : sums) WriteMirrorSum(sum, report.add_mirrors());
+}
+
+}  // namespace jangada::server
