@@ -2,7 +2,7 @@
 add_library(jangada_client_grpc OBJECT
   admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/queues.cc
   admin/quotas.cc admin/recovery.cc admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
-  consumer/group_member.cc consumer/join_stream.cc queues/receive_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc
+  consumer/group_member.cc consumer/join_stream.cc producer/conditional_writer.cc queues/receive_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc
   rpc/fork_guard.cc transactions/transaction_wire.cc wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc
   wire/wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
@@ -39,7 +39,7 @@ add_library(jangada_cli_records OBJECT
   cli/bench/bench.cc cli/bench/latency_percentiles.cc cli/commands/bench_consume_command.cc cli/commands/bench_produce_command.cc
   cli/commands/consume_command.cc cli/commands/consume_in_group.cc cli/commands/consume_in_queue.cc
   cli/commands/consume_latest.cc cli/commands/produce_command.cc
-  cli/commands/produce_transaction.cc cli/commands/producing.cc cli/input/json_records.cc cli/input/latest_values.cc
+  cli/commands/produce_at_offset.cc cli/commands/produce_transaction.cc cli/commands/producing.cc cli/input/json_records.cc cli/input/latest_values.cc
   cli/input/line_source.cc cli/input/record_source.cc cli/output/json.cc cli/output/output.cc cli/output/record_format.cc
   cli/stop_signal.cc)
 target_link_libraries(jangada_cli_records PRIVATE jangada_options jangada_client nlohmann_json::nlohmann_json)
@@ -78,10 +78,28 @@ add_library(jangada_cli_backup OBJECT cli/backup/backup_report.cc cli/backup/bac
 target_link_libraries(jangada_cli_backup PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
 jangada_cold(jangada_cli_backup jangada_grpc_headers)
 target_link_libraries(jangada_cli PRIVATE jangada_cli_backup jangada_cli_records jangada_cli_status jangada_diagnosis)
+# The mirror: the client's side of Kafka's protocol, the copying, and the commands.
+jangada_library(jangada_mirror_source COLD
+  SOURCES mirror/name_pattern.cc mirror/source/committed.cc mirror/source/connection.cc mirror/source/groups.cc
+    mirror/source/key_stores.cc mirror/source/options.cc mirror/source/properties.cc mirror/source/rules.cc
+    mirror/source/scram.cc mirror/source/socket.cc mirror/source/source.cc
+  PUBLIC jangada_authentication jangada_kafka_codec jangada_record_batch
+  PRIVATE jangada_x509 OpenSSL::SSL re2)
+jangada_library(jangada_mirror
+  SOURCES mirror/comparison.cc mirror/copy_lane.cc mirror/copy_table.cc mirror/group_follower.cc mirror/partition_copy.cc
+    mirror/position_writer.cc mirror/readiness.cc mirror/target.cc mirror/topic_follower.cc mirror/verifier.cc
+  PUBLIC jangada_client jangada_mirror_source jangada_proto
+  PRECOMPILED jangada_grpc_headers)
+jangada_library(jangada_cli_mirror COLD
+  SOURCES cli/mirror/cut_over.cc cli/mirror/mirror_command.cc cli/mirror/plan_command.cc cli/mirror/promote_command.cc
+    cli/mirror/run_command.cc cli/mirror/status_command.cc cli/mirror/verify_command.cc
+  PUBLIC jangada_cli jangada_mirror
+  PRIVATE nlohmann_json::nlohmann_json
+  PRECOMPILED jangada_grpc_headers)
 jangada_library(jangada_cli_cert COLD
   SOURCES cli/cert/authority.cc cli/commands/cert_command.cc cli/cert/folder.cc
   PUBLIC jangada_cli jangada_x509
   PRIVATE nlohmann_json::nlohmann_json)
 add_executable(jangada cli/main.cc)
-target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert PkgConfig::JANGADA_ABSL_SYNC ${JANGADA_ALLOCATOR})
+target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert jangada_cli_mirror PkgConfig::JANGADA_ABSL_SYNC ${JANGADA_ALLOCATOR})
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)

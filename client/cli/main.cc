@@ -7,6 +7,7 @@
 #include "client/cli/commands/cert_command.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/queue_command.h"
+#include "client/cli/mirror/mirror_command.h"
 
 int main(int argc, char** argv) {
   jangada::x509::KeepOpenSslAtExit();
@@ -31,9 +32,9 @@ int main(int argc, char** argv) {
                    jangada::client::UserCommands(),      jangada::client::AclCommands(),
                    jangada::client::QuotaCommands(),     jangada::client::LogLevelRow(),
                    jangada::client::WaitRow(),           jangada::client::RecoverRow(),
-                   jangada::client::BucketCommands(),    jangada::client::BenchCommands(),
-                   jangada::client::CertCommands(),      jangada::client::ProfileCommands(),
-                   jangada::client::LoginRow(),          jangada::client::LogoutRow(),
-                   jangada::client::WhoAmIRow()}};
+                   jangada::client::BucketCommands(),    jangada::client::MirrorCommands(),
+                   jangada::client::BenchCommands(),     jangada::client::CertCommands(),
+                   jangada::client::ProfileCommands(),   jangada::client::LoginRow(),
+                   jangada::client::LogoutRow(),         jangada::client::WhoAmIRow()}};
   return jangada::client::RunCommandLine(std::move(jangada), {argv + 1, argv + argc});
 }

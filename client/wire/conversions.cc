@@ -97,7 +97,8 @@ TopicView ToTopic(const v1::Topic& topic) {
                  .configs = {topic.configs().begin(), topic.configs().end()},
                  .configs_hidden = topic.configs_hidden(),
                  .compacted = topic.compacted(),
-                 .awaits_compaction = topic.awaits_compaction()};
+                 .awaits_compaction = topic.awaits_compaction(),
+                 .is_mirror = topic.is_mirror()};
   for (const v1::TopicPartitionInfo& partition : topic.partitions()) {
     view.partitions.push_back(
         {.replicas = {partition.replicas().begin(), partition.replicas().end()},

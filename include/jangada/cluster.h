@@ -60,6 +60,7 @@ struct TopicView {
   /// Its policy includes `compact` since before the cluster knew compaction, and no record is
   /// removed for that until Client::CompactTopic is called or the policy gets another value.
   bool awaits_compaction = false;
+  bool is_mirror = false;  // a copy of another cluster's topic, which refuses producers
 };
 
 struct TopicsView {

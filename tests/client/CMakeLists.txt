@@ -20,3 +20,5 @@ jangada_test(client_refusal_test SOURCES refusal_test.cc
 add_subdirectory(cli)
 set_tests_properties(client_test PROPERTIES LABELS slow)
 jangada_test(tls_exit_test SOURCES tls_exit_test.cc LIBS jangada_client OpenSSL::SSL)
+jangada_test(mirror_client_test SOURCES mirror/copy_test.cc mirror/source_options_test.cc LIBS jangada_mirror
+  PRECOMPILED jangada_grpc_test_headers)

@@ -17,6 +17,7 @@ LONG_FILES = {}  # files that may be longer, with the reason
 
 RECORD_BATCH = "storage/record_batch/"
 DIAGNOSIS = "server/diagnosis/"  # the command line applies its rules where no node can
+FOR_MIRROR = ["server/kafka/protocol/", "server/security/crypto.h"]  # the mirror speaks Kafka's protocol and SCRAM as a client
 # The headers that are installed: the vocabulary that outsiders share with us. Below the client only values.
 PUBLIC = "jangada/"
 PUBLIC_VALUES = ["jangada/callback.h", "jangada/misuse.h", "jangada/record.h", "jangada/result.h"]
@@ -28,7 +29,7 @@ SERVER_ORDER = [
     "server/replication/", "server/peer/", "server/bucket/", "server/partition/", "server/groups/", "server/transactions/", "server/controller/", "server/broker/",
     "server/backup/", "server/kafka/", DIAGNOSIS, "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
 ]
-CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
+CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, *FOR_MIRROR, "client/"]
 
 # Narrower than the order: what these need not know, though it stands above them.
 HIDDEN = {
@@ -54,14 +55,15 @@ WALLS = {
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
                     "server/controller/barrier_call.cc", "server/controller/security_records", "server/controller/quota_records",
-                    "server/controller/queue_records", "server/controller/backup_records", "server/bucket/chunk.cc", "server/backup/",
+                    "server/controller/queue_records", "server/controller/backup_records", "server/controller/mirror_records",
+                    "server/controller/records_uuid.h", "server/bucket/chunk.cc", "server/backup/",
                     "server/broker/queue_calls.cc", "server/broker/queue_messages", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
-    "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc"],
+    "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc", "client/mirror/name_pattern.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/security/oidc/key_set.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc",
-                 "client/cli/login/pkce.cc", "storage/objects/s3_signer.cc"],
+                 "client/cli/login/pkce.cc", "storage/objects/s3_signer.cc", "client/mirror/source/key_stores.cc", "client/mirror/source/socket.cc"],
     "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/process/service_manager.cc"],

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/produce_at_offset.h"
 #include "client/cli/commands/produce_transaction.h"
 #include "client/cli/commands/producing.h"
 #include "client/cli/input/record_source.h"
@@ -250,6 +251,7 @@ Status CheckOptions(const ProduceOptions& options) {
     return Error{ErrorCode::kInvalidArgument,
                  "--value and a file exclude each other; give one of them"};
   }
+  TRY(CheckAtOffsetOptions(options));
   return CheckTransactionOptions(options);
 }
 
@@ -365,6 +367,9 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   const StopSignal stop;
   Outcome outcome(stop, options, context.output);
   RecordSource records(options, topic, HeadersOf(header_map), input.fd(), stop);
+  if (options.at_offset >= 0) {
+    return ProduceAtOffset(context, options, topic, {records, input.fd(), stop});
+  }
   ProducerOptions producer_options = ProducerOptionsFor(context, topic, compression);
   producer_options.partitioner = PartitionerByName(options.partitioner);
   if (options.transaction) {
@@ -416,6 +421,7 @@ Command ProduceRow() {
   const auto key = std::make_shared<std::vector<std::string>>();
   std::vector<Option> rows = OptionRows(options.get(), key.get());
   for (Option& row : TransactionOptionRows(options.get())) rows.push_back(std::move(row));
+  rows.push_back(AtOffsetOption(options.get()));
   return {
       .name = "produce",
       .about = "Append records, one a line; exits with 0 only if all were acknowledged",
@@ -442,7 +448,9 @@ Command ProduceRow() {
       .json =
           R"({"topic": "string", "sent": "integer", "acknowledged": "integer", "seconds": "number"}
 # with --print-offsets, a line for each record in place of that:
-{"partition": "integer", "offset": "integer", "line": "integer"})",
+{"partition": "integer", "offset": "integer", "line": "integer"}
+# with --at-offset:
+{"topic": "string", "partition": "integer", "appended": "boolean", "end_offset": "integer"})",
       .also = {"publish", "pub", "send", "write", "put"},
       .run = [options, key](const Context& context) {
         options->has_key = !key->empty();

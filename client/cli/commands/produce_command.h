@@ -33,6 +33,7 @@ struct ProduceOptions {
   bool transaction = false;
   std::string transactional_id;  // empty: one of its own
   Duration transaction_timeout;  // 0: by the input
+  int64_t at_offset = -1;        // -1: wherever the partition ends
 };
 
 Status ProduceCommand(const Context& context, const ProduceOptions& options);

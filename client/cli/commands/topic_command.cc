@@ -180,6 +180,7 @@ Status DescribeTopic(const Context& context, const std::string& name) {
   std::string out = "topic       " + topic.name + "\nid          " + topic.id + "\npartitions  " +
                     std::to_string(topic.partitions.size()) + "\nreplicas    " +
                     std::to_string(topic.replication_factor) + "\n";
+  if (topic.is_mirror) out += "mirror      refuses writers: see `jangada mirror status`\n";
   if (topic.configs_hidden) out += "config      hidden: needs the right describe-configs\n";
   for (const auto& [key, value] : topic.configs) out += "config      " + key + "=" + value + "\n";
   if (topic.awaits_compaction) {
@@ -204,7 +205,7 @@ Command TopicDescribeRow() {
                         "jangada topic describe events"}},
           .json = R"({"topic": "string", "id": "string", "replicas": "integer",
  "configs": {"*": "string"}, "configs_hidden": "boolean",
- "compacted": "boolean", "awaits_compaction": "boolean",
+ "compacted": "boolean", "awaits_compaction": "boolean", "is_mirror": "boolean",
  "partitions": [)" +
                   std::string(kPartitionShape) + "]}",
           .also = {"info", "get", "desc"},

@@ -142,6 +142,7 @@ std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& pa
                    {"configs_hidden", topic.configs_hidden},
                    {"compacted", topic.compacted},
                    {"awaits_compaction", topic.awaits_compaction},
+                   {"is_mirror", topic.is_mirror},
                    {"partitions", PartitionsOf(partitions)}});
 }
 

@@ -9,6 +9,7 @@
 from . import aio
 from ._admin import Principal
 from ._client import Client, Consumer, Producer
+from ._conditional import AppendOutcome
 from ._delivery import Delivery
 from ._errors import JangadaError
 from ._provider import ClientCredentials
@@ -17,6 +18,6 @@ from ._records import HeaderName, Message, Position, Record, TopicPartition
 from ._settlement import Settlement
 from ._worker import Job, Worker
 
-__all__ = ["Client", "ClientCredentials", "Consumer", "Delivery", "HeaderName", "JangadaError", "Job", "Message",
-           "Position", "Principal", "Producer", "QueueDescription", "Record", "Settlement", "TopicPartition", "Worker",
-           "aio", "deliver_at"]
+__all__ = ["AppendOutcome", "Client", "ClientCredentials", "Consumer", "Delivery", "HeaderName", "JangadaError", "Job",
+           "Message", "Position", "Principal", "Producer", "QueueDescription", "Record", "Settlement", "TopicPartition",
+           "Worker", "aio", "deliver_at"]

@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import Any, Generic
 
 from . import _fork
+from ._conditional import ConditionalWriter
 from ._consumer import Subscription
 from ._deserializers import Deserializers
 from ._errors import LOG, JangadaError, closed
@@ -90,6 +91,7 @@ class BaseClient:
         self._counts = PartitionCounts(nodes)
         self._read = ReadTopics()
         self._own_writer = Writer(nodes, self._counts, SenderOptions(), self._choose)
+        self._own_conditional = ConditionalWriter(nodes)
 
     @property
     def _nodes(self) -> Nodes:
@@ -101,6 +103,11 @@ class BaseClient:
     def _writer(self) -> Writer:
         _fork.notice()
         return self._own_writer
+
+    @property
+    def _conditional(self) -> ConditionalWriter:
+        _fork.notice()
+        return self._own_conditional
 
     def _after_fork(self) -> None:
         """It has nothing in common with the parent's client afterwards, above all no producer id."""

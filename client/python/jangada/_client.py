@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 
 from . import _admin, _queues
 from ._base import BaseClient, BaseConsumer, BaseProducer
+from ._conditional import AppendOutcome
 from ._delivery import Delivery, in_callback
 from ._errors import JangadaError
 from ._nodes import StreamHandle
@@ -79,6 +80,11 @@ class Client(BaseClient):
     def produce_many(self, topic: str, messages: Iterable[Message]) -> list[Position]:
         """The same in batches, which is much faster. It is not atomic: after an error some may be written."""
         return run(self._writer.write(BLOCKING, topic, messages))
+
+    def append_at(self, topic: str, partition: int, expected_offset: int, messages: Iterable[Message]) -> AppendOutcome:
+        """Appends all messages as one batch, but only if the partition ends at `expected_offset`. Of several writers
+        that name the same offset exactly one is appended. A refusal is no error: look at the outcome."""
+        return self._conditional.append_at(topic, partition, expected_offset, messages)
 
     def consume(self, topic: str, *, start: Start = "beginning", partitions: Sequence[int] | None = None,
                 follow: bool = False, out_of_range: OutOfRange = "error",

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 
 from . import _admin, _queues
 from ._base import BaseClient, BaseConsumer, BaseProducer
+from ._conditional import AppendOutcome
 from ._delivery import AsyncDelivery as Delivery
 from ._errors import JangadaError
 from ._offsets import Isolation, Place
@@ -59,6 +60,10 @@ class Client(BaseClient):
 
     async def produce_many(self, topic: str, messages: Iterable[Message]) -> list[Position]:
         return await self._writer.write(ASYNCIO, topic, messages)
+
+    async def append_at(self, topic: str, partition: int, expected_offset: int,
+                        messages: Iterable[Message]) -> AppendOutcome:
+        return await asyncio.to_thread(self._conditional.append_at, topic, partition, expected_offset, list(messages))
 
     async def consume(self, topic: str, *, start: Start = "beginning", partitions: Sequence[int] | None = None,
                       follow: bool = False, out_of_range: OutOfRange = "error",

@@ -1,0 +1,161 @@
+// jangada mirror promote, and jangada mirror demote
+#include <algorithm>
+#include <iostream>
+#include <map>
+#include <memory>
+
+#include "base/invalid.h"
+#include "client/cli/mirror/cut_over.h"
+#include "client/cli/output/json_values.h"
+#include "client/cli/parser/values.h"
+
+namespace jangada::client {
+namespace {
+
+struct PromoteOptions {
+  MirrorOptions mirror;
+  CutOverTimes times;
+  bool source_lost = false;
+};
+
+/// The oldest copies come first.
+std::vector<std::string> AgesOfCopies(const v1::DescribeMirrorsResponse& mirrors) {
+  std::map<std::string, int32_t> unanswered;  // partitions, of each topic that has a source
+  for (const mirror::MirroredTopic& topic : mirrors.topics()) {
+    if (topic.is_mirror() && !topic.source_cluster_id().empty())
+      unanswered[topic.name()] = topic.partitions();
+  }
+  std::vector<v1::MirrorPartition> copies(mirrors.partitions().begin(), mirrors.partitions().end());
+  std::erase_if(copies,
+                [&unanswered](const auto& one) { return !unanswered.contains(one.topic()); });
+  std::ranges::stable_sort(copies, std::greater(), &v1::MirrorPartition::lag_ms);
+  std::vector<std::string> lines;
+  for (const v1::MirrorPartition& one : copies) {
+    --unanswered[one.topic()];
+    // A copy without lag is as old as its last report.
+    const int64_t age_ms = one.lag_ms() == 0 ? one.silent_ms() : one.lag_ms();
+    std::string line = mirror::NameOf({one.topic(), one.partition()}) + " ends at offset " +
+                       std::to_string(one.end_offset());
+    line += age_ms < 0 ? ", and its age is not known"
+                       : ", and may lack the last " + AgeText(age_ms + 999);
+    if (one.lag_records() > 0)
+      line += "; it lacks at least " + Counted(one.lag_records(), "record");
+    if (one.needs_verify()) line += "; it may lack tombstones";
+    lines.push_back(line);
+  }
+  for (const auto& [topic, count] : unanswered) {
+    if (count > 0)
+      lines.insert(lines.begin(),
+                   topic + " has " + Counted(count, "partition") + " without a leader");
+  }
+  return lines;
+}
+
+Result<CutOver> PromoteWithoutSource(const Context& context, const MirrorOptions& options,
+                                     const MirrorSetup& setup) {
+  TRY_ASSIGN(const auto mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
+  if (mirrors.topics().empty()) return NoneMatches("mirror", options);
+  CutOver done{.topics = {}, .notes = AgesOfCopies(mirrors)};
+  if (MayAsk(context)) std::cerr << AsList(done.notes);
+  TRY(Confirm(context, "Promote " + Counted(mirrors.topics_size(), "topic") +
+                           " without what the source may still have?"));
+  for (const mirror::MirroredTopic& topic : mirrors.topics()) {
+    if (topic.is_mirror()) TRY(setup.target.Promote(topic.name()));
+    done.topics.push_back(topic.name());
+  }
+  TRY(AwaitGenerations(context, setup, done.topics, /*as_mirrors=*/false));
+  return done;
+}
+
+Status PromoteMirrors(const Context& context, const PromoteOptions& options) {
+  if (options.source_lost != options.mirror.source.empty()) {
+    return Invalid(
+        "give either --source FILE, or --source-lost if the source cannot be reached any more");
+  }
+  TRY_ASSIGN(const MirrorSetup setup, MirrorSetup::Make(context, options.mirror));
+  TRY_ASSIGN(const CutOver done,
+             options.source_lost ? PromoteWithoutSource(context, options.mirror, setup)
+                                 : PromoteChecked(context, options.mirror, setup, options.times));
+  std::string sentence =
+      AsList(done.notes) + "promoted " + Counted(std::ssize(done.topics), "topic");
+  if (done.groups > 0) sentence += " with the offsets of " + Counted(done.groups, "group");
+  return Answer(
+      context,
+      json::Document({{"topics", done.topics}, {"groups", done.groups}, {"notes", done.notes}}),
+      sentence + "; start the clients here");
+}
+
+Status DemoteTopics(const Context& context, const MirrorOptions& options) {
+  TRY_ASSIGN(const MirrorSetup setup, MirrorSetup::Make(context, options));
+  TRY_ASSIGN(const std::vector<TopicEntry> all, context.client.ListTopics(context.timeout_ms));
+  std::vector<std::string> names;
+  for (const TopicEntry& topic : all) {
+    const bool is_internal =
+        topic.name == "__consumer_offsets" || topic.name == "__transaction_state";
+    if (!is_internal && setup.topics.Matches(topic.name)) names.push_back(topic.name);
+  }
+  if (names.empty()) return NoneMatches("topic", options);
+  const std::string what = Counted(std::ssize(names), "topic");
+  if (MayAsk(context)) std::cerr << AsList(names);
+  TRY(Confirm(context, "Refuse all producers of " + what + "?"));
+  for (const std::string& name : names) TRY(setup.target.Demote(name));
+  TRY(AwaitGenerations(context, setup, names, /*as_mirrors=*/true));
+  return Answer(context, json::Document({{"topics", names}}),
+                "demoted " + what + "; producers are refused");
+}
+
+}  // namespace
+
+Command MirrorPromoteRow() {
+  const auto options = std::make_shared<PromoteOptions>();
+  return {.name = "promote",
+          .about =
+              "Make mirrors ordinary topics, once nothing is missing; exits with 5 if something is",
+          .more =
+              "Stop the source's producers and consumers first, and keep `jangada mirror run` "
+              "running. It requires "
+              "equal topics, partitions, ends and last records, no open transaction, no member in "
+              "a group that reads "
+              "the topics, and a source that stays quiet. Then it copies the groups' offsets once "
+              "more and promotes. "
+              "It exits with 1 if the source has taken a record meanwhile.",
+          .options = {SourceOption(&options->mirror, /*required=*/false),
+                      TopicsOption(&options->mirror),
+                      GroupsOption(&options->mirror),
+                      {.names = "--wait",
+                       .value = "TIME",
+                       .target = &options->times.wait,
+                       .help = "For so long an obstacle may last"},
+                      {.names = "--quiet",
+                       .value = "TIME",
+                       .target = &options->times.quiet,
+                       .help = "For so long nothing may change at the source"},
+                      {.names = "--source-lost",
+                       .target = &options->source_lost,
+                       .help = "Check nothing, and say how old each copy is. A transaction may "
+                               "then be torn between partitions. "
+                               "It also takes a demotion back"}},
+          .examples = {{"A planned cut-over",
+                        "jangada mirror promote --source kafka.properties --topics '.*'"},
+                       {"After a disaster", "jangada mirror promote --source-lost --topics '.*'"}},
+          .json = R"({"topics": ["string"], "groups": "integer", "notes": ["string"]})",
+          .also = {"failover", "cutover"},
+          .run = [options](const Context& context) { return PromoteMirrors(context, *options); }};
+}
+
+Command MirrorDemoteRow() {
+  const auto options = std::make_shared<MirrorOptions>();
+  return {.name = "demote",
+          .about =
+              "Make topics of this cluster refuse producers, so that their standby can be promoted",
+          .more =
+              "A demoted topic is a mirror without a source. It keeps its records, and `jangada "
+              "mirror run` can "
+              "copy into it from the cluster that has taken over.",
+          .options = {TopicsOption(options.get())},
+          .examples = {{"At the cluster that hands over", "jangada mirror demote --topics '.*'"}},
+          .json = R"({"topics": ["string"]})",
+          .run = [options](const Context& context) { return DemoteTopics(context, *options); }};
+}
+
+}  // namespace jangada::client

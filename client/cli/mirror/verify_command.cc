@@ -1,0 +1,166 @@
+// jangada mirror verify
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "client/cli/mirror/mirror_command.h"
+#include "client/cli/output/json_values.h"
+#include "client/cli/parser/values.h"
+#include "client/mirror/verifier.h"
+
+namespace jangada::client {
+namespace {
+
+struct VerifyReport {
+  int64_t records = 0;
+  int64_t lag_records = 0;
+  std::vector<std::string> differences;
+  std::vector<std::string> notes;
+  json::Json partitions = json::Json::array();
+
+  void Add(const mirror::Verified& one, const v1::MirrorPartition& copy) {
+    const mirror::Comparison& found = one.comparison;
+    const std::string name = mirror::NameOf(one.where);
+    records += found.records;
+    lag_records += one.source_end - one.range.to;
+    if (found.first_difference >= 0) {
+      differences.push_back(name + " at offset " + std::to_string(found.first_difference) + ": " +
+                            found.difference);
+    }
+    if (copy.start_offset() > one.source_start) {
+      notes.push_back(name + " begins at " + std::to_string(copy.start_offset()) +
+                      " here, and at " + std::to_string(one.source_start) + " at the source");
+    }
+    partitions.push_back({{"topic", one.where.topic},
+                          {"partition", one.where.partition},
+                          {"from_offset", one.range.from},
+                          {"to_offset", one.range.to},
+                          {"source_end_offset", one.source_end},
+                          {"records", found.records},
+                          {"first_difference", json::OrNull(found.first_difference)}});
+  }
+};
+
+/// By name: the mirrors that can be compared. The others are differences.
+std::map<std::string, mirror::MirroredTopic> Comparable(const v1::DescribeMirrorsResponse& mirrors,
+                                                        const mirror::SourceCluster& cluster,
+                                                        VerifyReport& report) {
+  std::map<std::string, mirror::MirroredTopic> comparable;
+  std::set<std::string> here;
+  for (const mirror::MirroredTopic& topic : mirrors.topics()) {
+    here.insert(topic.name());
+    if (!topic.is_mirror()) {
+      report.notes.push_back(topic.name() + " was promoted, and is left out");
+    } else if (!mirror::HasSource(topic, cluster)) {
+      report.differences.push_back(topic.name() +
+                                   " is no mirror of a topic that the source has now");
+    } else if (topic.partitions() != std::ssize(cluster.topics.at(topic.name()).partitions)) {
+      report.differences.push_back(topic.name() +
+                                   " has another number of partitions at the source");
+    } else if (topic.sum().partitions() < topic.partitions()) {
+      report.differences.push_back(topic.name() +
+                                   " cannot be compared: a partition has no leader here");
+    } else {
+      comparable[topic.name()] = topic;
+    }
+  }
+  for (const auto& [name, topic] : cluster.topics) {
+    if (!here.contains(name)) report.differences.push_back(name + " is not mirrored here");
+  }
+  return comparable;
+}
+
+Status PrintVerified(const Context& context, const VerifyReport& report) {
+  const bool is_equal = report.differences.empty();
+  std::string text = AsList(report.notes) + AsList(report.differences);
+  if (is_equal) {
+    text += Counted(report.records, "record") + " in " +
+            Counted(std::ssize(report.partitions), "partition") +
+            (report.records == 1 ? " is equal" : " are equal");
+    text += report.lag_records == 0 ? "\n"
+                                    : "; the source has " + Grouped(report.lag_records) +
+                                          " more that are not copied yet\n";
+  }
+  if (context.output.json) {
+    text = json::Document({{"equal", is_equal},
+                           {"records", report.records},
+                           {"differences", report.differences},
+                           {"partitions", report.partitions}});
+  }
+  TRY(context.output.Print(text));
+  if (is_equal) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               "the copy and its source differ; delete a topic whose records differ, to have it "
+               "copied again"};
+}
+
+Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
+  TRY_ASSIGN(const MirrorSetup setup, MirrorSetup::Make(context, options));
+  const mirror::Stop never;
+  mirror::Source source(setup.source, never.requested());
+  TRY_ASSIGN(const auto mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
+  TRY_ASSIGN(const mirror::SourceCluster cluster, source.Describe(setup.topics));
+  if (mirrors.topics().empty() && cluster.topics.empty()) return NoneMatches("topic", options);
+  TRY_ASSIGN(const std::set<std::string> compacted, setup.target.CompactedTopics());
+  VerifyReport report;
+  const auto topics = Comparable(mirrors, cluster, report);
+  int64_t total = 0;
+  int64_t done = 0;
+  for (const v1::MirrorPartition& copy : mirrors.partitions()) {
+    if (topics.contains(copy.topic())) total += copy.end_offset() - copy.start_offset();
+  }
+  Progress bar(context.output);
+  mirror::Verifier verifier(&source, setup.target, setup.topics, cluster, [&](int64_t offsets) {
+    done = std::min(done + offsets, total);
+    if (bar.Due())
+      bar.Show(ProgressBar(done, total) + " compared " + Grouped(done) + " of " +
+               Counted(total, "record"));
+  });
+  for (const v1::MirrorPartition& copy : mirrors.partitions()) {
+    const auto topic = topics.find(copy.topic());
+    if (topic == topics.end()) continue;
+    const TopicPartition where{copy.topic(), copy.partition()};
+    const Result<mirror::Verified> verified =
+        verifier.Compare(copy, compacted.contains(copy.topic()));
+    if (!verified.ok())
+      return Error{verified.error().code,
+                   mirror::NameOf(where) + " cannot be compared: " + verified.error().message};
+    report.Add(*verified, copy);
+    if (!copy.needs_verify() || verified->comparison.first_difference >= 0) continue;
+    v1::ImportRequest passed;
+    mirror::ImportPart& part = *passed.add_partitions() =
+        mirror::ProbeOf(where, topic->second.topic_id());
+    part.set_verified_end(copy.end_offset());
+    TRY_ASSIGN(const auto answer, mirror::ImportAnswer(setup.target.Import({}, passed).front()));
+    if (answer.state().needs_verify())
+      report.notes.push_back(mirror::NameOf(where) +
+                             " must be verified again when it has caught up");
+  }
+  bar.Wipe();
+  return PrintVerified(context, report);
+}
+
+}  // namespace
+
+Command MirrorVerifyRow() {
+  const auto options = std::make_shared<MirrorOptions>();
+  return {.name = "verify",
+          .about =
+              "Compare every committed record of the mirrors with the source; exits with 5 if one "
+              "differs",
+          .more =
+              "It compares offsets, keys, values, headers and timestamps up to where each copy "
+              "ends, and may run "
+              "while the source is in use. Of a compacted topic the last value of each key counts.",
+          .options = {SourceOption(options.get()), TopicsOption(options.get())},
+          .examples = {{"Before the cut-over",
+                        "jangada mirror verify --source kafka.properties --topics '.*'"}},
+          .json = R"({"equal": "boolean", "records": "integer", "differences": ["string"],
+ "partitions": [{"topic": "string", "partition": "integer", "from_offset": "integer", "to_offset": "integer",
+   "source_end_offset": "integer", "records": "integer", "first_difference": "integer|null"}]})",
+          .also = {"compare", "check"},
+          .run = [options](const Context& context) { return VerifyMirrors(context, *options); }};
+}
+
+}  // namespace jangada::client

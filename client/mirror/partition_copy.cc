@@ -1,0 +1,139 @@
+#include "client/mirror/partition_copy.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "client/mirror/records.h"
+#include "storage/record_batch/record_batch.h"
+
+namespace jangada::client::mirror {
+
+void PartitionCopy::Resume(const Ends& ends) {
+  start_ = ends.copy.start_offset();
+  end_ = ends.copy.end_offset();
+  progress_.source_end = ends.source_end;
+  if (ends.source_end < end_) {
+    return Diverge(ends.source_end,
+                   "the source ends there, and the copy at " + std::to_string(end_));
+  }
+  if (ends.source_end < from_) {
+    progress_.stop_reason =
+        "--from lies beyond the source's end, " + std::to_string(ends.source_end);
+    return;
+  }
+  progress_.start_offset = std::max(ends.source_start, from_);
+  const int64_t compared_from =
+      ends.last_record ? ends.last_record->offset : ends.copy.records_end_offset();
+  position_ = std::max({compared_from, start_, progress_.start_offset});
+  unmatched_.reset();
+  if (ends.last_record && ends.last_record->offset == position_) {
+    unmatched_ = LastRecord{position_, DigestOf(*ends.last_record)};
+  }
+  report_at_us_ = 0;
+}
+
+Status PartitionCopy::Compare(const Bytes& batch) {
+  TRY_ASSIGN(const std::vector<Record> records, RecordsOf(batch));
+  for (const Record& record : records) {
+    if (record.offset < position_) continue;
+    if (!unmatched_ || unmatched_->offset != record.offset) {
+      Diverge(record.offset, "the source has a record there that does not fit the copy");
+      break;
+    }
+    if (unmatched_->digest != DigestOf(record)) {
+      Diverge(record.offset, "the source has another record there");
+      break;
+    }
+    unmatched_.reset();
+  }
+  return {};
+}
+
+std::optional<ImportPart> PartitionCopy::OnFetched(const CommittedPiece& piece, int64_t asked_us,
+                                                   int64_t now_us) {
+  progress_.source_end = piece.high_watermark;
+  progress_.start_offset = std::max(piece.start_offset, from_);
+  if (!piece.obstacle.empty() && piece.next_offset == position_) {
+    progress_.stop_reason =
+        piece.obstacle + "; let the copy begin behind it with --from " + NameOf(where_) + "=OFFSET";
+    return std::nullopt;
+  }
+  ImportPart part = ProbeOf(where_, topic_.mirror_id);
+  size_t bytes = 0;
+  for (const Bytes& batch : piece.batches) bytes += batch.size();
+  part.mutable_batches()->reserve(bytes);
+  for (const Bytes& batch : piece.batches) {
+    if (storage::ReadBatchHeader(batch.view())->base_offset >= end_) {
+      part.mutable_batches()->append(batch.view());
+    } else if (const Status read = Compare(batch); !read.ok()) {
+      Fail(read.error(), now_us);
+    }
+    if (MustResume() || !progress_.stop_reason.empty()) return std::nullopt;
+  }
+  if (unmatched_ && piece.next_offset > unmatched_->offset) {
+    if (!topic_.is_compacted) {
+      Diverge(unmatched_->offset, "the source has no committed record there");
+      return std::nullopt;
+    }
+    unmatched_.reset();  // what compaction has removed proves nothing
+  }
+  const bool has_read = piece.next_offset > position_;
+  position_ = std::min(piece.next_offset, std::max(position_, end_));
+  if (position_ < end_) return std::nullopt;
+  // The source may begin inside a batch, which must arrive before the copy's end passes its start.
+  const bool moves_end = has_read || position_ >= piece.high_watermark;
+  part.set_expected_end(end_);
+  part.set_end_offset(moves_end ? piece.next_offset : end_);
+  part.set_start_offset(std::min(progress_.start_offset, part.end_offset()));
+  if (part.end_offset() == end_ && part.start_offset() <= start_ && now_us < report_at_us_)
+    return std::nullopt;
+  AddReport(piece, asked_us, now_us, part);
+  sent_end_ = part.end_offset();
+  return part;
+}
+
+void PartitionCopy::AddReport(const CommittedPiece& piece, int64_t asked_us, int64_t now_us,
+                              ImportPart& part) {
+  v1::ImportRequest::Report& report = *part.mutable_report();
+  report.set_source_end_offset(piece.high_watermark);
+  report.set_has_gaps(piece.has_gaps);
+  if (!goal_ || part.end_offset() >= piece.high_watermark)
+    goal_ = SourceEnd{piece.high_watermark, asked_us};
+  if (part.end_offset() < goal_->offset) return;
+  report.set_complete_ago_ms((now_us - goal_->seen_us) / 1000);
+  goal_.reset();
+}
+
+void PartitionCopy::OnImported(const v1::ImportResponse::Partition& answer, int64_t now_us) {
+  if (!answer.accepted()) {
+    return Fail({ErrorCode::kUnavailable, "the copy has another end than this process expects"},
+                now_us);
+  }
+  const v1::MirrorPartition& state = answer.state();
+  if (end_ > 0 && state.start_offset() > end_)
+    progress_.missed_offsets += state.start_offset() - end_;
+  start_ = state.start_offset();
+  // Another process may have appended behind this import, and its records were not compared.
+  end_ = std::clamp(state.end_offset(), end_, std::max(end_, sent_end_));
+  position_ = std::max(position_, end_);
+  progress_.end_offset = end_;
+  progress_.needs_verify = state.needs_verify();
+  progress_.failure.clear();
+  report_at_us_ = now_us + kReportEveryUs;
+  backoff_.Reset();
+}
+
+void PartitionCopy::Fail(const Error& error, int64_t now_us) {
+  position_ = -1;
+  progress_.failure = error.message;
+  retry_at_us_ = now_us + backoff_.NextUs();
+}
+
+void PartitionCopy::Diverge(int64_t offset, const std::string& how) {
+  progress_.end_offset = -1;
+  progress_.stop_reason =
+      "the source has diverged at offset " + std::to_string(offset) + ": " + how +
+      "; promote the copy with --source-lost, or delete it to have it copied again";
+}
+
+}  // namespace jangada::client::mirror

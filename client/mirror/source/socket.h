@@ -1,0 +1,46 @@
+// SourceSocket: a blocking connection to one broker, with or without TLS. Every wait ends after the
+// options' time-out of silence, and soon after `stop` is set. One thread at a time; the process
+// ignores SIGPIPE.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "client/mirror/source/options.h"
+
+struct ssl_st;
+
+namespace jangada::client::mirror {
+
+class SourceSocket {
+ public:
+  /// Both outlive the socket.
+  SourceSocket(const SourceOptions& options, const std::atomic<bool>& stop)
+      : options_(options), stop_(stop) {}
+  ~SourceSocket();
+  SourceSocket(const SourceSocket&) = delete;
+  SourceSocket& operator=(const SourceSocket&) = delete;
+
+  /// The errors' sentences follow the broker's address. kUnavailable; kPermissionDenied: its
+  /// certificate is not trusted.
+  Status Connect(const HostPort& address);
+  Status Write(std::string_view bytes);
+  /// `grace_ms`: for so much longer the broker may be silent.
+  Status Read(char* into, size_t size, int64_t grace_ms = 0);
+
+ private:
+  Status ConnectTcp(const HostPort& address);
+  Status Handshake(const std::string& host);
+  Status Await(int16_t events, int64_t grace_ms = 0) const;
+  /// After a call of the socket or of OpenSSL that has moved no byte and returned `result`.
+  Status AwaitRetry(int result, int16_t events, int64_t grace_ms = 0) const;
+
+  const SourceOptions& options_;
+  const std::atomic<bool>& stop_;
+  int fd_ = -1;
+  ssl_st* tls_ = nullptr;
+};
+
+}  // namespace jangada::client::mirror

@@ -1,0 +1,54 @@
+// Verifier: compares mirrored partitions with their source while both are in use. It rides out
+// changes of leaders, and a start that retention moves. Blocks; one thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "client/mirror/comparison.h"
+#include "client/mirror/target.h"
+
+namespace jangada::client::mirror {
+
+struct Verified {
+  TopicPartition where;
+  ComparedRange range;
+  int64_t source_start = 0;
+  int64_t source_end = 0;
+  Comparison comparison = {};
+};
+
+class Verifier {
+ public:
+  /// `source` and `target` outlive it. `on_read` gets the number of offsets of each read at the
+  /// source.
+  Verifier(Source* source, const Target& target, NamePattern topics, SourceCluster cluster,
+           std::function<void(int64_t)> on_read = nullptr)
+      : source_(*source),
+        target_(target),
+        topics_(std::move(topics)),
+        cluster_(std::move(cluster)),
+        on_read_(std::move(on_read)) {}
+
+  /// From `from`, or from the later of the two starts, up to the end that `copy` names.
+  Result<Verified> Compare(const v1::MirrorPartition& copy, bool is_compacted, int64_t from = 0);
+
+ private:
+  /// `ask` gets the partition's place, again and again for the target's time-out.
+  template <class T>
+  Result<T> AskSource(const TopicPartition& where,
+                      const std::function<Result<T>(SourcePlace)>& ask);
+  Result<int64_t> SourceBound(const TopicPartition& where, Bound bound);
+  ComparedLog SourceLog(const TopicPartition& where);
+  ComparedLog CopiedLog(const TopicPartition& where) const;
+
+  Source& source_;
+  const Target& target_;
+  const NamePattern topics_;
+  SourceCluster cluster_;
+  const std::function<void(int64_t)> on_read_;
+};
+
+}  // namespace jangada::client::mirror
