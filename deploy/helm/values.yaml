@@ -73,6 +73,15 @@ objectStorage:
     roleArn: ""
     audience: sts.amazonaws.com
 
+# A Deployment that copies topics from Kafka or another Jangada: docs/mirroring.md.
+mirror:
+  sourceSecret: ""  # holds source.properties, and the files that it names below /etc/jangada-source
+  topics: ".*"
+  groups: ".*"  # empty: none
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 1Gi}
+
 # A new pod joins, and a pod with an empty volume is refilled, without a command.
 admitNewNodes: true
 replaceLostDisks: true

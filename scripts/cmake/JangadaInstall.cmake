@@ -44,18 +44,21 @@ install(FILES ${CMAKE_BINARY_DIR}/package/jangada-config.cmake ${CMAKE_BINARY_DI
   DESTINATION ${package_folder})
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/jangada DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} FILES_MATCHING PATTERN "*.h")
 # What clients need; the others are between nodes.
-foreach(proto common log admin group auth backup cluster_config maintenance queue quota recovery security status transaction trash)
+foreach(proto common log admin group auth backup cluster_config maintenance mirror queue quota recovery security status transaction trash)
   install(FILES ${CMAKE_SOURCE_DIR}/proto/jangada/v1/${proto}.proto
     DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada/proto/jangada/v1)
 endforeach()
 
-# The Debian package's unit, for programs that are installed without the package.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS deploy/jangada.service)
-file(READ deploy/jangada.service unit)
-string(REPLACE /usr/bin/ /usr/local/bin/ unit "${unit}")
-file(WRITE ${CMAKE_BINARY_DIR}/package/jangada-server.service "${unit}")
-install(FILES ${CMAKE_BINARY_DIR}/package/jangada-server.service
-  DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada COMPONENT local_unit)
+# The Debian package's units, for programs that are installed without the package.
+function(install_local_unit source name)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
+  file(READ ${source} unit)
+  string(REPLACE /usr/bin/ /usr/local/bin/ unit "${unit}")
+  file(WRITE ${CMAKE_BINARY_DIR}/package/${name} "${unit}")
+  install(FILES ${CMAKE_BINARY_DIR}/package/${name} DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada COMPONENT local_unit)
+endfunction()
+install_local_unit(deploy/jangada.service jangada-server.service)
+install_local_unit(deploy/jangada-mirror.service jangada-mirror.service)
 # zsh has one folder for what is installed by hand, and another for Debian's packages.
 install(FILES ${zsh_completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions COMPONENT local_unit)
 

@@ -4,7 +4,7 @@
 # What belongs to fixed places of a Debian system; `cmake --install` leaves it out.
 set(debian ${PROJECT_SOURCE_DIR}/deploy/debian)
 set(system COMPONENT system EXCLUDE_FROM_ALL)
-install(FILES deploy/jangada.service DESTINATION /lib/systemd/system ${system})
+install(FILES deploy/jangada.service deploy/jangada-mirror.service DESTINATION /lib/systemd/system ${system})
 install(FILES ${debian}/logrotate DESTINATION /etc/logrotate.d RENAME jangada ${system})
 install(FILES ${debian}/first-node.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada ${system})
 install(FILES ${zsh_completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions ${system})
@@ -26,7 +26,7 @@ set(CPACK_COMPONENT_SYSTEM_GROUP server)
 
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME jangada)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
-set(CPACK_DEBIAN_SERVER_DESCRIPTION "The server, its systemd unit, and the command line.")
+set(CPACK_DEBIAN_SERVER_DESCRIPTION "The server, its systemd units, and the command line.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, ca-certificates")  # the authorities of identity providers
 set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS "bash-completion, logrotate")

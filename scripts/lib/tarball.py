@@ -44,7 +44,7 @@ def code(programs: pathlib.Path, libraries: set[pathlib.Path]) -> dict[str, Entr
 def shared_files(programs: pathlib.Path) -> dict[str, Entry]:
     texts = {f"jangada/{name}": (DEPLOY / name).read_text()
              for name in ("jangada.yaml", "prometheus-alerts.yml", "grafana-dashboard.json")}
-    for file in (DEPLOY / "jangada.service", DEPLOY / "debian" / "first-node.yaml"):
+    for file in (DEPLOY / "jangada.service", DEPLOY / "jangada-mirror.service", DEPLOY / "debian" / "first-node.yaml"):
         texts[f"jangada/{file.name}"] = file.read_text().replace("/usr/", f"{INSTALLED}/")
     for shell, name in (("bash", "bash-completion/completions/jangada"), ("zsh", "zsh/site-functions/_jangada")):
         texts[name] = output_of(programs / "jangada", "completion", shell)

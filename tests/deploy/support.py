@@ -58,6 +58,7 @@ BUCKET: dict[str, Any] = {
 EVERYTHING = RELEASED_VALUES | {
     "oidc": OIDC,
     "objectStorage": BUCKET,
+    "mirror": {"sourceSecret": "kafka", "topics": "orders,shop[.].*"},
     "image": {"pullSecrets": ["registry"], "digest": DIGEST},
     "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}, "clientCertificateSecret": "scraper"},
     "prometheusRule": {"enabled": True, "labels": {"release": "prometheus"}},

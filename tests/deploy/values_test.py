@@ -75,6 +75,20 @@ class ValuesTest(unittest.TestCase):
         self.assertEqual(render(OPEN, RELEASE, "--set", "config.kafka.default_partitions=6"),
                          render({**OPEN, "config": {"kafka.default_partitions": 6}}))
 
+    def test_a_mirror_gets_its_source_and_reaches_the_nodes_through_the_network_policy(self) -> None:
+        objects = render(EVERYTHING)
+        (container,) = pod(objects, "Deployment")["containers"]
+        self.assertEqual(container["command"][2:], [
+            "--tls-dir=/etc/jangada-tls", "mirror", "run", "--source=/etc/jangada-source/source.properties",
+            "--topics=orders,shop[.].*", "--groups=.*"])
+        self.assertEqual(pod(objects, "Deployment")["volumes"][0]["secret"]["secretName"], "kafka")
+        labels = objects["Deployment", "jangada-mirror"]["spec"]["template"]["metadata"]["labels"]
+        self.assertIn({"ports": [{"port": 7092}], "from": [{"podSelector": {"matchLabels": labels}}]},
+                      objects["NetworkPolicy", "jangada"]["spec"]["ingress"])
+        command = pod(render({**OPEN, "mirror": {"sourceSecret": "kafka", "groups": ""}}),
+                      "Deployment")["containers"][0]["command"]
+        self.assertEqual((command[2], command[-1]), ("mirror", "--groups="))
+
     def test_the_first_user_stays_a_super_user(self) -> None:
         for given, expected in [("User:ops", "User:admin;User:ops"), (["User:a", "User:b"], "User:admin;User:a;User:b"),
                                 ("", "User:admin"), ("User:ops; User:admin", "User:ops; User:admin"),

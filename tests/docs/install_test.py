@@ -13,6 +13,7 @@ OTHERS = {
     "bin/jangada", "bin/jangada-server", "share/jangada/jangada.yaml", "share/jangada/jangada-server.service",
     *(f"share/jangada/proto/jangada/v1/{path.name}" for path in (workshop.ROOT / "proto").rglob("*.proto")
       if path.stem not in ("peer", "backup_calls", "bucket_objects", "controller_calls", "controller_records")),
+    "share/jangada/jangada-mirror.service",
     "share/jangada/prometheus-alerts.yml", "share/jangada/grafana-dashboard.json",
     "share/bash-completion/completions/jangada", "share/zsh/site-functions/_jangada"}
 PACKAGE = {"jangada-config.cmake", "jangada-config-version.cmake", "jangada-targets.cmake",

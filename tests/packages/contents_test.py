@@ -66,6 +66,7 @@ class ContentsTest(unittest.TestCase):
                            for deb in sorted(self.folder.glob("*.deb")))
         self.assertEqual({path for path in server if "/doc/" not in path}, {
             "/usr/bin/jangada", "/usr/bin/jangada-server", "/lib/systemd/system/jangada.service",
+            "/lib/systemd/system/jangada-mirror.service",
             "/etc/logrotate.d/jangada", "/usr/share/bash-completion/completions/jangada",
             "/usr/share/zsh/vendor-completions/_jangada",
             "/usr/share/jangada/jangada.yaml", "/usr/share/jangada/first-node.yaml",

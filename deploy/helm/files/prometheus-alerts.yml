@@ -272,3 +272,34 @@ groups:
         annotations:
           summary: "{{ $value }} objects of the backup are missing or damaged."
           description: "`jangada bucket verify` names them, and says what to do."
+
+      # The mirrors' series exist only while a topic is mirrored.
+      - alert: JangadaMirrorStopped
+        expr: >-
+          sum by (cluster, job, namespace, service) (
+            jangada_mirror_stopped_partitions + jangada_mirror_silent_partitions) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions are no longer mirrored."
+          description: "Their copies fall behind the source. `jangada mirror status` says why."
+
+      - alert: JangadaMirrorBehind
+        expr: >-
+          max by (cluster, job, namespace, service) (jangada_mirror_lag_seconds) > 600
+          unless sum by (cluster, job, namespace, service) (
+            jangada_mirror_stopped_partitions + jangada_mirror_silent_partitions) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A mirror is {{ $value | humanizeDuration }} behind its source."
+          description: "That is normal during the first copy. Later, look at `jangada mirror status` and at quotas."
+
+      - alert: JangadaMirrorIncomplete
+        expr: >-
+          sum by (cluster, job, namespace, service) (
+            jangada_mirror_missed_offsets + jangada_mirror_unverified_partitions) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The source has deleted records or tombstones before they were mirrored."
+          description: "`jangada mirror status` names the partitions, and says what to do."

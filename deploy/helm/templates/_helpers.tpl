@@ -63,7 +63,12 @@ app.kubernetes.io/instance: {{ eq $name (include "jangada.defaultName" .) | tern
 app.kubernetes.io/component: node
 {{- end }}
 
-{{/* What the pods of the nodes and of the Job share. */}}
+{{- define "jangada.mirrorLabels" -}}
+{{ include "jangada.labels" . }}
+app.kubernetes.io/component: mirror
+{{- end }}
+
+{{/* What all pods share. */}}
 {{- define "jangada.podSettings" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

@@ -26,6 +26,13 @@ spec:
               {{- include "jangada.labels" . | nindent 14 }}
               app.kubernetes.io/component: first-user
     {{- end }}
+    {{- if (.Values.mirror).sourceSecret }}
+    - ports: [{port: {{ $ports.grpc }}}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "jangada.mirrorLabels" . | nindent 14 }}
+    {{- end }}
     - ports: [{port: {{ $ports.grpc }}}, {port: {{ $ports.kafka }}}]
       {{- with .Values.networkPolicy.clients }}
       from: {{ toJson . }}

@@ -6,6 +6,7 @@ import { Rate, Series, chart } from "./chart.js";
 import { compactionTab, dirtyBytes } from "./compaction.js";
 import { button, h, route, show, titleBar } from "./dom.js";
 import { count, plural, size } from "./format.js";
+import { mirrorTab } from "./mirror.js";
 import { endOffsets, healthOf, partitionsTab, recordCount } from "./partitions.js";
 import { produceRecord } from "./produce.js";
 import { recordsTab } from "./records.js";
@@ -19,6 +20,7 @@ const TABS = [
   { id: "partitions", title: "Partitions", open: partitionsTab },
   { id: "groups", title: "Groups", open: groupsTab },
   { id: "compaction", title: "Compaction", open: compactionTab },
+  { id: "mirror", title: "Mirror", open: mirrorTab },
   { id: "settings", title: "Settings", open: settingsTab },
 ];
 
@@ -41,6 +43,7 @@ function summaryOf(topic, partitions) {
   const facts = [
     plural(partitions.length, "partition"),
     plural(topic.replication_factor, "replica"),
+    ...(topic.is_mirror ? ["mirror"] : []),
     topic.compacted ? "compacted" : records === undefined ? "records unknown" : plural(records, "record"),
     bytes === undefined ? "size unknown" : size(bytes),
   ];
@@ -67,9 +70,10 @@ export function topicView(name, tabId, query) {
         partitions,
       ] = await Promise.all([call("Admin/DescribeTopics", { names: [name] }), describePartitions([name])]);
       show(subtitle, summaryOf(topic, partitions));
+      const takesRecords = !isInternal(name) && !topic.is_mirror;
       show(
         actions,
-        !isInternal(name) && button("Produce record", () => produceRecord(topic, tab.reload), { class: "primary" }),
+        takesRecords && button("Produce record", () => produceRecord(topic, tab.reload), { class: "primary" }),
       );
       show(charts, chartsOf(topic, partitions));
       await Promise.all([tab.update(topic, partitions), refreshSizes()]);

@@ -14,5 +14,6 @@ if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)  # sanitizers see nothing of the page
   console_test(closed_browser_test)
   console_test(compaction_browser_test)
   console_test(decoding_browser_test)
+  console_test(mirror_browser_test)
   console_test(sign_in_browser_test)
 endif()

@@ -41,6 +41,8 @@ SILENT = GONE | {"up": "1x5 0x24"}
 MISSES_ONE = {DEAD: "0x5 1x24", LIVE: "3x5 2x24"}
 BACKED_UP = {"jangada_backup_uploading": ONE, "jangada_backup_stalled": ZERO, "jangada_backup_age_seconds": "5x30",
              "jangada_backup_faults": ZERO, "jangada_partitions": "6x30"}
+MIRRORED = {f"jangada_mirror_{name}": ZERO for name in (
+    "lag_seconds", "stopped_partitions", "silent_partitions", "unverified_partitions", "missed_offsets")}
 # Prometheus' labels of a cluster on Kubernetes, and of others that differ from it in one label each.
 OURS = {"job": "jangada", "namespace": "logs", "service": "jangada-nodes"}
 NEIGHBOURS = [OURS | {label: "jangada-other"} for label in ("cluster", "job", "namespace", "service")]
@@ -94,6 +96,13 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (3, {"jangada_backup_uploading": ZERO, "jangada_partitions": "6x30"}, ["BackupNotUploading"]),
     (3, {"jangada_backup_uploading": ZERO, "jangada_partitions": ZERO}, []),  # it has no topic yet
     (3, BACKED_UP | {"jangada_backup_faults": "0x29 2"}, ["BackupDamaged"]),
+    (3, MIRRORED, []),
+    (1, MIRRORED | {"jangada_mirror_stopped_partitions": "0x25 1x4"}, ["MirrorStopped"]),
+    (3, MIRRORED | {"jangada_mirror_silent_partitions": "0 2x29", "jangada_mirror_lag_seconds": "0+60x30"},
+     ["MirrorStopped"]),
+    (1, MIRRORED | {"jangada_mirror_lag_seconds": "600+30x30"}, ["MirrorBehind"]),
+    (1, MIRRORED | {"jangada_mirror_missed_offsets": "0x29 7"}, ["MirrorIncomplete"]),
+    (1, MIRRORED | {"jangada_mirror_unverified_partitions": "0x29 1"}, ["MirrorIncomplete"]),
 ]
 
 
