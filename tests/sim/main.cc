@@ -326,7 +326,7 @@ int Main(int argc, char** argv) {
   app.add_flag("--no-faults", arguments.no_faults, "nothing goes wrong");
   std::vector<std::string> themes(kThemeNames.begin(), kThemeNames.end());
   themes.insert(themes.end(), {kTransactionWorlds, kCompactionWorlds, kQueueWorlds, kBucketWorlds,
-                               kChainWorlds, kConsumerProtocolWorlds});
+                               kMirrorWorlds, kChainWorlds, kConsumerProtocolWorlds});
   app.add_option("--list-theme", arguments.listed_theme,
                  "with --seeds: run nothing, print so many seeds whose worlds have this theme")
       ->check(CLI::IsMember(themes).description(""))

@@ -122,6 +122,10 @@ enum class Rare : uint8_t {
   kQueuePartitionAdded,
   kQueueTopicRemade,
   kFreeWorkerJudged,
+  // mirrors, and appends at an expected offset
+  kImportAccepted,
+  kRaceDecided,
+  kRaceWonByRetry,
   // the bucket
   kChunkAdded,
   kPageWritten,
@@ -274,6 +278,9 @@ inline constexpr std::array<const char*, static_cast<size_t>(Rare::kCount)> kRar
     "partitions added to a queue's topic",
     "topics of a queue that were created again",
     "free workers, judged for ready jobs",
+    "imports into a mirror",
+    "races for an offset",
+    "those whose winner learned it by a retry",
     "chunks that joined an index",
     "pages of an index",
     "first chunks written again",

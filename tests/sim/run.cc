@@ -20,6 +20,7 @@
 #include "tests/sim/group_workload.h"
 #include "tests/sim/leader_prober.h"
 #include "tests/sim/metadata_client.h"
+#include "tests/sim/mirror_workload.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/recorder.h"
@@ -72,6 +73,7 @@ class SimRun final : public Judge {
         groups_(clients_, cluster_, group_watch_),
         compaction_(clients_, cluster_),
         queues_(clients_, cluster_),
+        mirror_(clients_, cluster_),
         backup_(clients_, cluster_, nemesis_, transactions_.checker()) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
@@ -142,6 +144,7 @@ class SimRun final : public Judge {
   GroupWorkload groups_;
   CompactionWorkload compaction_;
   QueueWorkload queues_;
+  MirrorWorkload mirror_;
   BucketWorkload backup_;
   const std::vector<TopicPlan> topics_ = swarm_.AllTopics();
   size_t topics_made_ = 0;
@@ -238,11 +241,9 @@ bool SimRun::Safety() {
   transactions_.Start();
   compaction_.Start();
   queues_.Start();
+  mirror_.Start();
   backup_.Start();
-  if (swarm_.transactions.IsOn() || swarm_.compaction.IsOn() || swarm_.queues.IsOn() ||
-      swarm_.bucket.is_on || swarm_.group_protocols != GroupProtocols::kClassic) {
-    FinalizeUpgrade(cluster_, world_.Stream(0x66696e616c));
-  }
+  if (swarm_.NeedsNewestLevel()) FinalizeUpgrade(cluster_, world_.Stream(0x66696e616c));
   prober_.emplace(clients_, cluster_, partitions);
   prober_->Start();
   nemesis_.Start(options_.without);
@@ -255,9 +256,7 @@ bool SimRun::Elect() {
   const auto hangs = [this](NodeId id) { return cluster_.node(id).IsDiskHung(); };
   const auto led = [this](GroupId group) { return cluster_.LeaderOf(group).has_value(); };
   const auto ids = cluster_.ids();
-  if (!RunUntil(kConvergeUs, [&] { return std::none_of(ids.begin(), ids.end(), hangs); })) {
-    return false;
-  }
+  if (!RunUntil(kConvergeUs, [&] { return std::ranges::none_of(ids, hangs); })) return false;
   const int64_t limit_us = kNoticeUs + 10 * swarm_.config.raft.election_timeout_ms * 1000;
   GroupId waiting;
   const bool all = RunUntil(limit_us, [&] {
@@ -335,9 +334,9 @@ bool SimRun::Liveness() {
   for (const auto& consumer : consumers_) consumer->Finish();
   for (const auto& client : metadata_clients_) client->Finish();
   prober_->Finish();
+  mirror_.Finish();
   const bool idle = RunUntil(swarm_.patience_us + kConvergeUs, [this] {
-    return std::all_of(producers_.begin(), producers_.end(),
-                       [](const auto& producer) { return producer->IsIdle(); });
+    return mirror_.IsIdle() && std::ranges::all_of(producers_, &PartitionProducer::IsIdle);
   });
   if (!idle) Fail("liveness", "a batch was not answered after everything was mended");
   if (!idle || !SettleCompaction() || !SettleQueue()) return false;

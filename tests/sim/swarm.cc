@@ -398,6 +398,14 @@ void ChooseQueue(Random random, Swarm* swarm) {
   if (swarm->groups == 0) swarm->config.groups.partitions = 1;
 }
 
+/// A mirror and racing writers, in a sixth of the worlds that have no bucket and forget no
+/// producer. From a stream of its own.
+void ChooseMirror(Random random, Swarm* swarm) {
+  swarm->mirrors = random.Chance(1, 6) && !swarm->bucket.is_on && !swarm->IsCrowded();
+  int64_t& timeout_us = swarm->transactions.call_timeout_us;
+  if (swarm->mirrors && timeout_us == 0) timeout_us = LogUniform(random, 200 * kMs, 3 * kSecond);
+}
+
 /// Scenes take the place of most other faults, which would break them off.
 void AddScenes(Random random, Swarm* swarm) {
   std::vector<Fault>& faults = swarm->faults;
@@ -469,6 +477,7 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   ChooseQueue(Random(seed * 0x9e3779b97f4a7c15 + 0x7175657565), &swarm);
   if (swarm.theme == Theme::kScenes) AddScenes(Random(later.Next()), &swarm);
   ChooseBucket(Random(seed * 0x9e3779b97f4a7c15 + 0x6275636b6574), faults, &swarm);
+  ChooseMirror(Random(seed * 0x9e3779b97f4a7c15 + 0x6d6972726f72), &swarm);
   return swarm;
 }
 

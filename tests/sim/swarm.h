@@ -82,6 +82,7 @@ inline constexpr const char* kTransactionWorlds = "transactions";
 inline constexpr const char* kCompactionWorlds = "compaction";
 inline constexpr const char* kQueueWorlds = "queues";
 inline constexpr const char* kBucketWorlds = "bucket";
+inline constexpr const char* kMirrorWorlds = "mirror";
 inline constexpr const char* kChainWorlds = "chain";
 inline constexpr const char* kConsumerProtocolWorlds = "consumer-protocol";
 
@@ -117,6 +118,9 @@ std::vector<server::TopicPartition> PartitionsOf(const std::vector<TopicPlan>& t
 inline constexpr const char* kChurnPrefix = "churn-";
 /// No client uses this topic; only scenes do.
 inline constexpr const char* kIdleTopic = "idle";
+/// Those of MirrorWorkload and OffsetRace.
+inline constexpr const char* kMirrorTopic = "copy";
+inline constexpr const char* kRaceTopic = "race";
 /// Of the programs that commit its offsets in their transactions.
 inline constexpr const char* kPipelineGroup = "pipeline";
 
@@ -246,12 +250,18 @@ struct Swarm {
   int64_t commit_every_us = 500'000;
   int64_t mishap_every_us = 5'000'000;  // a member leaves, dies or stands still; 0: never
 
-  TransactionPlan transactions;  // its call_timeout_us also holds for the clients of the next three
+  TransactionPlan transactions;  // its call_timeout_us also holds for the clients of the next four
   CompactionPlan compaction;
   QueuePlan queues;
   BucketPlan bucket;
+  bool mirrors = false;
 
   bool HasTrueClocks() const { return compaction.IsOn() || queues.IsOn() || bucket.is_on; }
+  /// Whether its clients need more than the feature level at which a cluster may be left.
+  bool NeedsNewestLevel() const {
+    return transactions.IsOn() || HasTrueClocks() || mirrors ||
+           group_protocols != GroupProtocols::kClassic;
+  }
   bool HasTransactions() const {
     return transactions.IsOn() || compaction.transactional_writers > 0 || !bucket.chain.empty();
   }

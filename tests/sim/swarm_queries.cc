@@ -28,6 +28,8 @@ std::vector<TopicPlan> Swarm::AllTopics() const {
   all.insert(all.end(), compaction.topics.begin(), compaction.topics.end());
   all.insert(all.end(), queues.topics.begin(), queues.topics.end());
   all.insert(all.end(), bucket.chain.begin(), bucket.chain.end());
+  if (mirrors) all.push_back({.name = kMirrorTopic, .configs = {}});
+  if (mirrors) all.push_back({.name = kRaceTopic, .configs = {}});
   if (theme == Theme::kScenes) all.push_back({.name = kIdleTopic, .configs = {}});
   return all;
 }
@@ -37,6 +39,7 @@ bool Swarm::HasTheme(const std::string& name) const {
   if (name == kCompactionWorlds) return compaction.IsOn();
   if (name == kQueueWorlds) return queues.IsOn();
   if (name == kBucketWorlds) return bucket.is_on;
+  if (name == kMirrorWorlds) return mirrors;
   if (name == kChainWorlds) return !bucket.chain.empty();
   if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
   return name == kThemeNames[static_cast<size_t>(theme)];
