@@ -15,6 +15,8 @@
 #   scripts/measure.sh bucket                      against MinIO: the nodes' extra CPU a GB for uploads, latency beside a
 #                                                  backlog, reads beside a plain download, memory, and a restore
 #   scripts/measure.sh page-cache                  what storage.page_cache_bytes gains a writer and costs a reader
+#   scripts/measure.sh mirror                      rate and CPU of the first copy from Kafka beside MirrorMaker's, and
+#                                                  the mirror's memory with many partitions; needs Java and Maven
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
 #
@@ -26,7 +28,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | steadiness | rolling | partitions | throughput | compaction | tls | bucket | page-cache | burden) ;;
+  failover | steadiness | rolling | partitions | throughput | compaction | tls | bucket | page-cache | mirror | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
@@ -34,7 +36,6 @@ esac
 [[ "$what" != tls ]] || what=tls_cost
 [[ "$what" != page-cache ]] || what=page_cache
 programs=(jangada jangada-server)
-[[ "$what" != steadiness && "$what" != rolling && "$what" != bucket && "$what" != page_cache ]] ||
-  programs+=(kafka_load)
+case "$what" in steadiness | rolling | bucket | page_cache | mirror) programs+=(kafka_load) ;; esac
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
 exec python3 "$ROOT/tests/bench/$what.py" "$@"

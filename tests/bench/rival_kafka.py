@@ -26,14 +26,14 @@ JAAS = "listener.name.clients.{}.sasl.jaas.config=org.apache.kafka.common.securi
 TOOL_JVM = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")  # starts sooner
 
 
-def fetch(folder: pathlib.Path) -> pathlib.Path:
+def fetch(folder: pathlib.Path, name: str = f"kafka-{VERSION}", pom: str = "pom.xml") -> pathlib.Path:
     """The jars, from Maven Central; kept for the next run."""
-    jars = folder / f"kafka-{VERSION}"
+    jars = folder / name
     if not jars.exists():
-        print(f"fetching Kafka {VERSION} from Maven Central", file=sys.stderr, flush=True)
+        print(f"fetching {name} from Maven Central", file=sys.stderr, flush=True)
         fresh = folder / "fetching"
         shutil.rmtree(fresh, ignore_errors=True)
-        subprocess.run(["mvn", "-q", "-B", "-f", TEMPLATES / "pom.xml", "dependency:copy-dependencies",
+        subprocess.run(["mvn", "-q", "-B", "-f", TEMPLATES / pom, "dependency:copy-dependencies",
                         "-DincludeScope=runtime", f"-DoutputDirectory={fresh}"], check=True, timeout=600)
         fresh.rename(jars)
     return jars
@@ -91,9 +91,10 @@ class Kafka:
     def bootstrap(self) -> str:
         return ",".join(f"127.0.0.1:{port}" for port in self.ports)
 
-    def start(self) -> None:
-        for node in NODES:
-            with open(self.logs / f"Kafka-{node}.log", "wb") as log:
+    def start(self, *nodes: int) -> None:
+        """These nodes again, or all for the first time."""
+        for node in nodes or NODES:
+            with open(self.logs / f"Kafka-{node}.log", "ab" if nodes else "wb") as log:
                 command = [*self.conditions.within(), *java(self.jars, BROKER_JVM), "kafka.Kafka",
                            str(self._properties(node))]
                 self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)

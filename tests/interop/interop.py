@@ -31,6 +31,7 @@ from tests.interop import installers
 from tests.interop import keycloak
 from tests.interop import lost_answers
 from tests.interop import matrix
+from tests.interop import mirror
 from tests.interop import nearest_replica
 from tests.interop import object_storage
 from tests.interop import oidc
@@ -87,7 +88,7 @@ FEATURES = {
 }
 OF_OIDC = [*oidc.FEATURES, *oidc.OF_PEOPLE]
 OF_QUEUES = [*queues.FEATURES, "tools-queues"]
-APART = [object_storage.FEATURE, typescript.FEATURE]  # they have clients and nodes of their own
+APART = [object_storage.FEATURE, mirror.FEATURE, typescript.FEATURE]  # they have clients and nodes of their own
 
 
 class Stage:
@@ -313,7 +314,8 @@ def main(words):
     folder = ROOT / "build" / "interop"
     folder.mkdir(parents=True, exist_ok=True)
     apart, skipped = {}, {}
-    for name, play in ((object_storage.FEATURE, object_storage.play), (typescript.FEATURE, lambda: typescript.play(folder))):
+    for name, play in ((object_storage.FEATURE, object_storage.play), (mirror.FEATURE, lambda: mirror.play(folder)),
+                       (typescript.FEATURE, lambda: typescript.play(folder))):
         if name in (arguments.feature or []) or not (arguments.feature or arguments.clients):
             played, impossible = play()
             apart, skipped = apart | played, skipped | impossible

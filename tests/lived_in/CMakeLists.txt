@@ -2,7 +2,7 @@
 jangada_python_test(lived_in_comparison_test FILE comparison_test.py)
 
 # With JANGADA_RELEASED=FOLDER in its environment, the last one upgrades from that release's programs.
-foreach(test routine scaling repair incidents security upgrade)
+foreach(test routine scaling repair incidents security standby upgrade)
   jangada_python_test(lived_in_${test}_test FILE ../fixture/python_clients.py
     ARGS ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py TIMEOUT 1500 LABELS integration
     ENVIRONMENT JANGADA_BUILD=${CMAKE_BINARY_DIR})

@@ -173,6 +173,15 @@ class LivedInCluster(ClosedCluster):
             thread.start()
 
     @contextlib.contextmanager
+    def at_rest(self) -> Iterator[None]:
+        """For a cut-over: no client runs, no transaction is open, and the trash is empty."""
+        self.come_to_rest()
+        yield
+        for thread in self.producers + self.consumers:
+            thread.start()
+        self._begin_next_procedure()
+
+    @contextlib.contextmanager
     def consumers_stopped(self) -> Iterator[None]:
         """For a procedure that loses records: a consumer that ran on could skip those that take their offsets."""
         _stop(self.consumers)
@@ -187,7 +196,7 @@ class LivedInCluster(ClosedCluster):
             feature.on_records_lost()
 
     def come_to_rest(self) -> list[Record]:
-        """Ends the clients, their transactions and the trash, for good. Answers the committed records."""
+        """Ends the clients, their transactions and the trash. Answers the committed records."""
         _stop(self.producers + self.consumers)
         for feature in self.features:
             feature.after_procedure()

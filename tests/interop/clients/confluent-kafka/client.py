@@ -346,7 +346,7 @@ FEATURES = {"near": near, "offsets": offsets, "queues": queues, "queue-worker": 
             "create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
             "commit": commit, "member": member, "send": send, "receive": receive, "transform": transform.main,
-            "share": share.main, "steady": lambda: steady.main(CONNECTION),
+            "share": lambda: share.main(CONNECTION), "steady": lambda: steady.main(CONNECTION),
             "survive": lambda: survive.main(CONNECTION),
             **{f"produce-{codec}": lambda codec=codec: produce_with(codec)
                for codec in ("none", "gzip", "snappy", "lz4", "zstd")}}

@@ -7,10 +7,10 @@ import sys
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
 
-def main() -> None:
+def main(connection: dict[str, str]) -> None:
     topic = os.environ["TOPIC"]
     journal = os.open(os.environ["JOURNAL"], os.O_WRONLY | os.O_APPEND)
-    consumer = Consumer({"bootstrap.servers": os.environ["BOOTSTRAP"], "group.id": f"{topic}-group",
+    consumer = Consumer({**connection, "group.id": f"{topic}-group",
                          "group.protocol": os.environ["PROTOCOL"], "auto.offset.reset": "earliest",
                          "auto.commit.interval.ms": 200})
 

@@ -1,7 +1,11 @@
 // Kafka Streams with exactly_once_v2: see tests/interop/exactly_once.py for how this is run.
 // It counts each account's payments through a repartition topic, in a store that is restored from its changelog.
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Map;
+import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
@@ -41,7 +45,7 @@ public class Client {
         "state.dir", System.getenv("FOLDER")))).start();
   }
 
-  public static void main(String[] arguments) {
+  public static void main(String[] arguments) throws IOException {
     String topic = System.getenv("TOPIC");
     if (arguments[0].equals("lacking")) {
       lacking(topic);
@@ -57,7 +61,10 @@ public class Client {
         .aggregate(() -> "none 0", Client::count)
         .toStream()
         .to(topic + "-out");
-    StreamsConfig config = new StreamsConfig(Map.of(
+    Properties config = new Properties();
+    String security = System.getenv("JAVA_PROPERTIES");  // see tests/interop/secured.py
+    if (security != null) config.load(Files.newBufferedReader(Path.of(security)));
+    config.putAll(Map.of(
         "bootstrap.servers", System.getenv("BOOTSTRAP"),
         "application.id", topic + "-group",
         "processing.guarantee", "exactly_once_v2",
