@@ -31,7 +31,8 @@ class AppendAtTest(unittest.TestCase):
         self.client.create_topic(self.topic)
 
     def test_exactly_one_of_eight_writers_wins_each_offset_through_kills(self):
-        clients = [self.enterContext(jangada.Client(self.cluster.addresses(), timeout=PATIENCE)) for _ in range(WRITERS)]
+        clients = [self.enterContext(jangada.Client(self.cluster.addresses(), timeout=PATIENCE))
+                   for _ in range(WRITERS)]
         pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(WRITERS))
         winners = []
         for offset in range(4 * ROUNDS_PER_KILL):

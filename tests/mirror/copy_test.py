@@ -7,12 +7,14 @@ import threading
 import unittest
 
 import confluent_kafka
+import grpc
 import jangada
 from jangada.v1 import common_pb2, log_pb2, log_pb2_grpc
-import grpc
 
-from tests.mirror.mirror_case import MirrorCase, causes, eventually, kafka_settings
-from tests.mirror.mirroring import PATIENCE
+from tests.fixture.backups import BucketCluster, await_upload
+from tests.fixture.s3_stand_in import StandIn
+from tests.mirror.mirror_case import SETTINGS, MirrorCase, causes, eventually, kafka_settings
+from tests.mirror.mirroring import PATIENCE, Mirror
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
@@ -115,7 +117,8 @@ class CopyTest(MirrorCase):
         self.fill(3)
         with self.mirror() as mirror:
             mirror.await_ends(self.ends())
-        for words in (("produce", self.name, "--value", "x"), ("produce", self.name, "--value", "x", "--at-offset", "3"),
+        for words in (("produce", self.name, "--value", "x"),
+                      ("produce", self.name, "--value", "x", "--at-offset", "3"),
                       ("produce", self.name, "--value", "x", "--transaction"),
                       ("topic", "trim", self.name, "--partition", "0", "--before", "1", "--yes"),
                       ("topic", "alter", self.name, "--partitions", "2", "--yes")):
@@ -209,8 +212,40 @@ class CopyTest(MirrorCase):
             self.assertEqual(self.ends(self.name, ordinary, client=self.here), {(self.name, 0): 3, (ordinary, 0): 0})
         self.here.delete_topic(self.name)
 
+    def test_a_thinned_mirror_is_restored_from_the_bucket_as_it_was_and_follows_on(self):
+        self.there.create_topic(self.name, configs={"cleanup.policy": "compact"})
+        for turn in range(5):
+            self.there.produce_many(self.name, [jangada.Message("v", key=f"{i % 2 * turn}-{i}") for i in range(100)])
+        self.source.run("topic", "compact", self.name, "--wait")
+        producer = self.transactional_producer()
+        producer.begin_transaction()
+        producer.produce(self.name, "aborted", key="key")
+        producer.flush(PATIENCE)
+        producer.abort_transaction(PATIENCE)
+        batches = stored_batches(self.source, self.name)[:5]
+        bucket = self.enterContext(StandIn()).for_nodes()
+        target = self.enterContext(BucketCluster(bucket, settings=[*SETTINGS, "object_storage.interval_ms=200"]))
+        mirror = Mirror(target, self.properties, self.name)
+        with mirror:
+            mirror.await_ends({(self.name, 0): 502})
+        await_upload(target.json)
+        target.kill(1)
+        target.wipe(1)
+        target.start()
+        target.plan()
+        target.apply("--force")
+        target.do("wait", self.name, "--ready")
+        self.assertEqual(stored_batches(target, self.name)[:5], batches)
+        self.assertIn("is a mirror", target.attempt("produce", self.name, "--key", "k", "--value", "v").stderr)
+        self.fill(1)
+        with mirror:
+            mirror.await_ends({(self.name, 0): 503})
+            self.assertEqual(mirror.json("verify")["records"], 301)
+            mirror.promote()
+
     def test_a_missed_tombstone_is_found(self):
-        self.there.create_topic(self.name, partitions=2, configs={"cleanup.policy": "compact", "delete.retention.ms": 0})
+        self.there.create_topic(self.name, partitions=2,
+                                configs={"cleanup.policy": "compact", "delete.retention.ms": 0})
         for partition in (0, 1):
             self.fill(3, partition=partition)
         with self.mirror() as mirror:

@@ -1,6 +1,8 @@
 """Groups, the cut-over and the way back."""
 
 import json
+import ssl
+import struct
 import subprocess
 import unittest
 
@@ -52,6 +54,41 @@ class CutOverTest(MirrorCase):
             back.promote()
         self.assertEqual(self.read_and_commit(self.source, 5), list(range(35, 40)))
         self.assertEqual(self.there.produce(self.name, "home again").offset, 40)
+
+    def test_a_consumer_that_brings_an_epoch_along_goes_on_and_one_that_is_ahead_returns(self):
+        self.there.create_topic(self.name)
+        self.fill(100)
+        with self.mirror() as mirror:
+            mirror.await_ends(self.ends())
+        self.target.run("mirror", "promote", "--source-lost", "--topics", self.name, "--yes")
+        self.fill(100, client=self.here)
+        for epoch, offset, expected in ((0, 60, 60), (57, 60, 60), (0, 150, 100), (57, 150, 100)):
+            consumer = confluent_kafka.Consumer({**kafka_settings(self.target), "group.id": self.name,
+                                                 "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+            consumer.assign([confluent_kafka.TopicPartition(self.name, 0, offset, leader_epoch=epoch)])
+            self.assertEqual(consumer.poll(PATIENCE).offset(), expected, (epoch, offset))
+            consumer.close()
+
+    def test_key_stores_and_files_as_people_save_them(self):
+        source = self.enterContext(ClosedCluster(nodes=1, settings=SETTINGS))
+        source.run("topic", "create", self.name)
+        own, pkcs12, jks = source.admin.tls_dir, source.folder / "own.p12", source.folder / "trusted.jks"
+        subprocess.run(["openssl", "pkcs12", "-export", "-in", own / "tls.crt", "-inkey", own / "tls.key", "-out",
+                        pkcs12, "-passout", "pass:changeit"], timeout=PATIENCE, check=True)
+        authority = ssl.PEM_cert_to_DER_cert(source.ca_file.read_text())
+        jks.write_bytes(struct.pack(">IIIIH2sqH5sI", 0xFEEDFEED, 2, 1, 2, 2, b"ca", 0, 5, b"X.509", len(authority))
+                        + authority + bytes(20))
+        file = write_properties(source.folder / "client.conf", source.addresses("kafka"), {
+            "security.protocol": "SSL", "ssl.truststore.location": str(jks), "ssl.keystore.location": f"\\\n {pkcs12}",
+            "ssl.keystore.password": "changeit"})
+        text, mirror = file.read_text(), Mirror(self.target, file, self.name)
+        for encoding, line_end in (("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n")):
+            file.write_text(text, encoding, newline=line_end)
+            self.assertTrue(mirror.json("plan")["topics"][0]["mirrored"], encoding)
+        file.write_text(text.replace("changeit", "mistyped"))
+        self.assertIn("check its password", self.refusal(mirror.command("plan"), code=2))
+        file.write_text(text.replace(str(jks), str(own / "tls.crt")))
+        self.assertNotEqual(mirror.command("plan").returncode, 0)
 
     def test_promote_refuses_while_anything_is_missing(self):
         self.there.create_topic(self.name)
@@ -158,7 +195,7 @@ class CutOverTest(MirrorCase):
 
         def mirror(mechanism, secret):
             jaas = f'org.apache.kafka.common.security.LoginModule required \\\n  username="mirror" password="{secret}";'
-            return Mirror(self.target, write_properties(source.folder / "closed.properties", source.addresses("kafka"), {
+            return Mirror(self.target, write_properties(source.folder / "client.conf", source.addresses("kafka"), {
                 "security.protocol": "SASL_SSL", "ssl.truststore.location": str(source.ca_file),
                 "sasl.mechanism": mechanism, "sasl.jaas.config": jaas}), self.name)
         for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
