@@ -132,7 +132,7 @@ kafka:
   max_request_bytes: 104857600
 
 tls:
-  # A folder with tls.crt, tls.key and ca.crt, as `jangada cert create` makes one for each node. New
+  # A directory with tls.crt, tls.key and ca.crt, as `jangada cert create` makes one for each node. New
   # connections use changed files without a restart.
   # Unit: path; default: none
   dir: ""

@@ -22,10 +22,11 @@ Position LogPositions::Append(Term term, Index count) {
 }
 
 void LogPositions::Truncate(Index index) {
-  CHECK_MSG(commit_ <= index,
-            "a committed entry is never removed (State Machine Safety): a node that voted has lost "
-            "what it had synced. If a data folder was restored from an older copy, stop all nodes "
-            "and see \"Only some nodes\" in docs/backup.md");
+  CHECK_MSG(
+      commit_ <= index,
+      "a committed entry is never removed (State Machine Safety): a node that voted has lost "
+      "what it had synced. If a data directory was restored from an older copy, stop all nodes "
+      "and see \"Only some nodes\" in docs/backup.md");
   terms_.KeepUpTo(index);
   ForgetSyncedBeyond(index);
 }

@@ -78,11 +78,12 @@ std::string Encode(const DataFolderMeta& meta) {
 }
 
 Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
-  const Error damaged{ErrorCode::kDataCorrupt,
-                      path +
-                          " is damaged; restore it from a copy of this node's folder; or, only if "
-                          "other nodes have all of its partitions, move the folder aside and bring "
-                          "the node back with `jangada node remove` and `jangada node add`"};
+  const Error damaged{
+      ErrorCode::kDataCorrupt,
+      path +
+          " is damaged; restore it from a copy of this node's directory; or, only if "
+          "other nodes have all of its partitions, move the directory aside and bring "
+          "the node back with `jangada node remove` and `jangada node add`"};
   const std::optional<std::string_view> body = Unseal(bytes);
   if (!body) return damaged;
   ByteReader reader(*body);
@@ -146,12 +147,13 @@ bool HoldsFiles(const std::string& folder) {
 Status CheckLogIsThere(const DataFolderMeta& meta, bool log_is_new) {
   if (!log_is_new || !meta.HasHistory()) return {};
   const std::string node = std::to_string(meta.node.value());
-  return Error{ErrorCode::kFailedPrecondition,
-               "data_dir holds no log, though node " + node +
-                   " has been in a cluster, so what it voted for and acknowledged is missing; "
-                   "mount the disk that is missing or restore the whole folder; or, if the data is "
-                   "lost, empty data_dir and run `jangada node remove " +
-                   node + "`, then `jangada node add " + node + "`"};
+  return Error{
+      ErrorCode::kFailedPrecondition,
+      "data_dir holds no log, though node " + node +
+          " has been in a cluster, so what it voted for and acknowledged is missing; "
+          "mount the disk that is missing or restore the whole directory; or, if the data is "
+          "lost, empty data_dir and run `jangada node remove " +
+          node + "`, then `jangada node add " + node + "`"};
 }
 
 Result<std::unique_ptr<DataFolder>> DataFolder::Open(const std::string& path, NodeId node,
@@ -165,7 +167,7 @@ Result<std::unique_ptr<DataFolder>> DataFolder::Open(const std::string& path, No
     return Error{ErrorCode::kFailedPrecondition,
                  "data_dir " + path +
                      " is in use by another process; stop that one, or give this node a "
-                     "folder of its own"};
+                     "directory of its own"};
   }
   std::unique_ptr<DataFolder> folder(new DataFolder(path, *std::move(lock)));
   TRY(folder->LoadOrMake(node, new_disk_id));
@@ -185,7 +187,7 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
                    "data_dir " + path_ +
                        " holds a log but no file \"meta\"; copy \"meta.copy\" to that name, or "
                        "restore it from a backup; or, only if other nodes have all of its "
-                       "partitions, move the folder aside"};
+                       "partitions, move the directory aside"};
     }
     return Save({.node = node, .disk_id = new_disk_id, .cluster_id = Uuid(), .seed_disks = ""});
   }

@@ -27,12 +27,12 @@ struct FileScrub {
 inline constexpr troubles::Trouble kFileMended = {
     .kind = "file_mended",
     .severity = troubles::Severity::kNotice,
-    .what = "mended a damaged file",
+    .what = "repaired a damaged file",
     .impact = "its disk has changed stored data, and nothing is lost",
     .next = "check the disk (dmesg, SMART), and replace it if that happens again"};
 
 inline void ReportMendedFile(const std::string& path) {
-  log::Warn("a damaged file was mended file={}", path);
+  log::Warn("a damaged file was repaired file={}", path);
   troubles::Note(kFileMended);
 }
 

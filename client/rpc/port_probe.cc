@@ -197,7 +197,8 @@ std::string DiagnoseHandshake(const std::string& address, const TlsSettings& tls
   if (!tls.enabled) {
     if (TryPlaintext(*to, timeout_ms) != ProbeOutcome::kRejected) return {};
     if (!TryTls(*to, name, tls, timeout_ms).saw_certificate) return {};
-    return node + " requires TLS; give the cluster's authority (--tls-ca), or a folder with it " +
+    return node +
+           " requires TLS; give the cluster's authority (--tls-ca), or a directory with it " +
            "and a client certificate (--tls-dir)";
   }
   const Handshake handshake = TryTls(*to, name, tls, timeout_ms);

@@ -134,7 +134,7 @@ std::vector<Option> KafkaRows() {
 std::vector<Option> TlsRows() {
   return {
       {"tls.dir", "path",
-       "A folder with tls.crt, tls.key and ca.crt, as `jangada cert create` makes one for each "
+       "A directory with tls.crt, tls.key and ca.crt, as `jangada cert create` makes one for each "
        "node. New connections use changed files without a restart.",
        FIELD(tls.dir)},
       {"tls.certificate_file", "path",

@@ -93,7 +93,7 @@ void CheckFiles(Config& config, Problems& problems) {
       return;
     problems.push_back(
         "tls.dir: must be set, because TLS and authentication need the node's certificate; "
-        "`jangada cert create` makes such a folder.");
+        "`jangada cert create` makes such a directory.");
     return;
   }
   struct File {

@@ -32,11 +32,11 @@ void AddImpact(const Assessment& all, Finding& finding) {
   if (!all.HasMajority() && (all.view.controller() == 0 || stopped > 0)) {
     parts.emplace_back("the cluster has no majority");
   }
-  if (stopped > 0) parts.push_back(Counted(stopped, "{partition stands|partitions stand} still"));
+  if (stopped > 0) parts.push_back(Counted(stopped, "{partition is|partitions are} unavailable"));
   if (!parts.empty()) finding.severity = v1::Cause::CRITICAL;
   if (at_risk > 0) {
-    parts.push_back(
-        Counted(at_risk, "{partition is|partitions are} one failure from standing still"));
+    parts.push_back(Counted(
+        at_risk, "{partition becomes|partitions become} unavailable if one more node fails"));
   }
   if (fewer > 0) parts.push_back(Counted(fewer, "{partition is|partitions are} short of replicas"));
   finding.impact = Listed(std::move(parts));
@@ -348,7 +348,7 @@ void FindLateErasure(const Assessment& all, CauseList& causes) {
                 .what = "{nodes} has kept deleted records beyond storage.erase_within_hours",
                 .for_ms = node.report->erasure_overdue_for_ms(),
                 .impact = error.empty() ? "a pass takes too long" : error,
-                .next = "mend that, then: jangada node erase {id}"});
+                .next = "correct that, then: jangada node erase {id}"});
   }
 }
 

@@ -66,7 +66,7 @@ void FindQueueCauses(const Assessment& all, CauseList& causes) {
                  causes);
   FindQueuesThat(all, IsHinderedBy(v1::QueueBacklog::DEAD_LETTERS),
                  {.kind = "queue_letters_waiting",
-                  .what = "dead letters that cannot be written",
+                  .what = "dead letters that cannot be written to the dead-letter queue",
                   .impact = "they wait, and none is lost",
                   .next = "jangada queue describe says why"},
                  causes);
@@ -91,7 +91,7 @@ void FindQueueCauses(const Assessment& all, CauseList& causes) {
       {.kind = "queue_jobs_dying",
        .what = "had a tenth or more of the jobs die within the last ten minutes",
        .impact = "dead jobs are not done until they are redriven",
-       .next = "see why with jangada queue dead; mend the workers, then: jangada queue redrive"},
+       .next = "see why with jangada queue dead; fix the workers, then: jangada queue redrive"},
       causes);
   FindQueuesThat(all, FallsBehind,
                  {.kind = "queue_falling_behind",

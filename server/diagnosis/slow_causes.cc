@@ -90,7 +90,7 @@ constexpr Wording kOverloaded = {
     "spread the load: jangada cluster balance; or give busy topics more partitions", Permille};
 constexpr Wording kPausing = {
     "node_pausing", "{nodes} {keeps|keep} pausing",
-    "{it|one} stood still {value} in the last minute, and clients waited",
+    "{it|one} paused {value} in the last minute, and clients waited",
     "look for swapping, a processor limit, snapshots of the machine or a busy host", Times};
 constexpr Wording kSlowDisk = {
     "disk_slow", "the {disk|disks} of {nodes} {has|have} been slow", "a sync takes {value}",

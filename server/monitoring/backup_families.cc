@@ -37,7 +37,7 @@ void AddBackupFamilies(const std::optional<BackupStats>& backup, std::vector<Fam
   };
   gauge("jangada_backup_uploading", "1 if the node knows that its cluster owns the backup.",
         stats.uploads ? 1 : 0);
-  gauge("jangada_backup_stalled", "1 if the node's uploads, or its part of a restore, stand still.",
+  gauge("jangada_backup_stalled", "1 if the node's uploads, or its part of a restore, are stalled.",
         stats.has_problem ? 1 : 0);
   gauge("jangada_backup_age_seconds",
         "The bucket has all that the node's partitions acknowledged until this long ago.",

@@ -254,9 +254,9 @@ void AddStore(const NodeStats& stats, Families& out) {
       .Add(Number(writer.writing_us) / kUsPerSecond);
   Histogram(out, "jangada_cold_read_duration_seconds", "Reads that went to the disk.")
       .Add(stats.store.cold_read);
-  Gauge(out, "jangada_disk_free_bytes", "Free space on the disk of the data folder.")
+  Gauge(out, "jangada_disk_free_bytes", "Free space on the disk of the data directory.")
       .Add(Number(stats.condition.disk_free_bytes));
-  Gauge(out, "jangada_disk_total_bytes", "Size of the disk of the data folder.")
+  Gauge(out, "jangada_disk_total_bytes", "Size of the disk of the data directory.")
       .Add(Number(stats.condition.disk_total_bytes));
   Gauge(out, "jangada_disk_accepts_records",
         "0 while less is free than storage.min_free_bytes: the node refuses records.")

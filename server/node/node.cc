@@ -304,8 +304,8 @@ Status Node::Impl::Start() {
     log::Warn("replica is damaged and will be repaired from its peers group={} last={}",
               state.group.value(), state.last.index);
   }
-  log::Info("opened data folder path={} node={} disk={} groups={}", config.data_dir, config.node.id,
-            identity->Get().disk_id.ToString(), loaded.size());
+  log::Info("opened data directory path={} node={} disk={} groups={}", config.data_dir,
+            config.node.id, identity->Get().disk_id.ToString(), loaded.size());
   const SavedNote note = Note(storage::DataFolder::kRunsFile);
   runs = std::make_unique<RunHistory>(note.loaded, PresentRun(generations_thread));
   note.save(runs->Encode());

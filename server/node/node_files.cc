@@ -12,7 +12,7 @@ namespace {
 storage::FileScrub ScrubSideFiles(const storage::DataFolder& folder) {
   const Result<size_t> mended = folder.MendFiles();
   if (mended.ok()) return {.mended = *mended};
-  log::Error("cannot mend a file error=\"{}\"", mended.error().message);
+  log::Error("cannot repair a file error=\"{}\"", mended.error().message);
   return {.damaged = 1};
 }
 

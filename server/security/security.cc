@@ -59,9 +59,10 @@ Result<std::unique_ptr<Security>> Security::Open(SecurityOptions options) {
   if (const SecurityOptions& set = impl->options; !set.audit_file.empty()) {
     impl->audit.emplace(set.audit_file, set.audit_max_bytes, set.node_id, impl->writer);
     if (const Status opened = impl->audit->Open(); !opened.ok()) {
-      return Error{ErrorCode::kInvalidArgument,
-                   opened.error().message +
-                       "; set security.audit_file to a file in a folder that the node may write"};
+      return Error{
+          ErrorCode::kInvalidArgument,
+          opened.error().message +
+              "; set security.audit_file to a file in a directory that the node may write"};
     }
   }
   if (const SecurityOptions& set = impl->options; !set.issuers.empty()) {

@@ -17,7 +17,7 @@ Error Failed(const std::string& what, const std::string& folder, int error) {
   return {error == ENOSPC || error == EDQUOT ? ErrorCode::kDiskFull : ErrorCode::kIoError,
           "cannot " + what + " a scratch file in " + folder + " (" +
               std::generic_category().message(error) +
-              "); mend the disk or free some space, or raise compaction.memory_bytes"};
+              "); repair the disk or free some space, or raise compaction.memory_bytes"};
 }
 
 class File final : public ScratchFile {

@@ -15,7 +15,7 @@ inline Status SyncFolder(const std::string& path) {
   const int folder = descriptors::Open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   const bool synced = folder >= 0 && ::fsync(folder) == 0;
   if (folder >= 0) ::close(folder);
-  if (!synced) return Error{ErrorCode::kIoError, "cannot sync the folder " + path};
+  if (!synced) return Error{ErrorCode::kIoError, "cannot sync the directory " + path};
   return {};
 }
 

@@ -128,7 +128,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   fs::create_directories(wanted.path, error);
   if (error) {
     return Error{ErrorCode::kIoError,
-                 "cannot create the folder " + wanted.path + ": " + error.message()};
+                 "cannot create the directory " + wanted.path + ": " + error.message()};
   }
   const auto disk = fs::space(wanted.path, error);
   RocksOptions options = FitToDisk(wanted, error ? 0 : static_cast<int64_t>(disk.capacity));

@@ -50,7 +50,7 @@ FileScrub Rescue(const RocksDb& db, DiskSpace& space, const LiveTable& table) {
     ReportMendedFile(path);
     return {.mended = 1};
   }
-  log::Error("a table is damaged and cannot be mended file={}", path);
+  log::Error("a table is damaged and cannot be repaired file={}", path);
   // A start does without damaged rows of entries, and the scrub of the logs has those repaired.
   const bool start_needs_it = table.column_family_name != kEntriesFamily || !CanOpenTable(path);
   return {.damaged = start_needs_it ? 1U : 0U};
@@ -67,7 +67,7 @@ Status FlushIfThereIsRoom(const RocksDb& db, DiskSpace& space) {
 FileScrub ScrubMark(SyncedMark& mark, const std::string& path) {
   const Result<bool> was_damaged = mark.Mend();
   if (!was_damaged.ok()) {
-    log::Error("cannot mend a file file={} error=\"{}\"", path, was_damaged.error().message);
+    log::Error("cannot repair a file file={} error=\"{}\"", path, was_damaged.error().message);
     return {.damaged = 1};
   }
   if (*was_damaged) ReportMendedFile(path);

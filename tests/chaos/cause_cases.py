@@ -204,7 +204,7 @@ def reset(lab: Lab) -> None:
 CONTROLLER = (0,)  # in place of the node that led the controller before the fault
 
 CASES = [
-    Case("kill", kill_with_many_partitions, "node_down", (3,), "1,022 partitions are one failure from standing still"),
+    Case("kill", kill_with_many_partitions, "node_down", (3,), "1,022 partitions become unavailable if one more node fails"),
     Case("pause", lambda lab: lab.signal(2, signal.SIGSTOP), "node_silent", (2,), "node 2 has not answered since"),
     Case("partition", lambda lab: lab.network.block(Network.between([1], [2, 3])), "node_cut_off", (1,), "cut off"),
     Case("tcp", reset, "connections_unstable", ALL, "nodes 1-2 and 2-3 have kept breaking", reset, seconds=30),
@@ -221,13 +221,13 @@ CASES = [
     Case("power-loss-without-the-seed", lambda lab: lose_power(lab, (2, 3)), "node_down", (1,), "node 1", grown=True),
     Case("crash-of-an-added-node", crash, "node_restarted", (3,), "node 3 restarted", grown=True),
     Case("two-disks-lost", lambda lab: return_empty(lab, 2, 3), "data_lost", (2, 3), "jangada recover"),
-    Case("only-copy-lost", lose_only_copies, "data_lost", (2,), "1 partition stands still"),
+    Case("only-copy-lost", lose_only_copies, "data_lost", (2,), "1 partition is unavailable"),
     Case("all-disks-filled", fill_all, "disk_full", ALL, "refuse records"),
     Case("records-fill-the-disks", fill_with_records, "disk_full", ALL, "refuse records"),
     Case("one-of-three-restored", restore_one_of_three, "node_down", (2, 3), "no majority"),
     Case("new-addresses", renumber, "network_split", ALL, "cluster.seed_nodes", seconds=15),
     Case("address-missing", start_before_its_address, "node_down", (3,), "read the end of its log", reason_in_log=True),
-    Case("controller-killed", kill_controller, "node_down", CONTROLLER, "one failure from standing still"),
+    Case("controller-killed", kill_controller, "node_down", CONTROLLER, "unavailable if one more node fails"),
     Case("node-leads-nothing", leave_a_node_idle, "leaders_uneven", (3,), "jangada cluster balance"),
     Case("space-around-the-limit", swing, "disk_full", (1,), "disk of node 1 has been full", swing),
 ]

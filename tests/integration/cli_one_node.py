@@ -153,7 +153,7 @@ class OneNodeTest(CliTest):
         self.assertGreater(described["lag_seconds"], 0)
         self.assertIn("MEMBER", self.table("group describe", "readers", "--members"))
         table, listed = self.both("group list")
-        self.assertRegex(table, r"GROUP +STATE +DOOR +COORDINATOR +LAG +LAG-SECONDS\n(.*\n)*readers +empty +- +1 +6 +\d+\.\d\n")
+        self.assertRegex(table, r"GROUP +STATE +API +COORDINATOR +LAG +LAG-SECONDS\n(.*\n)*readers +empty +- +1 +6 +\d+\.\d\n")
         readers = next(group for group in listed["groups"] if group["group"] == "readers")
         self.assertGreaterEqual(readers.pop("lag_seconds"), described["lag_seconds"])
         self.assertEqual(readers, {"group": "readers", "state": "empty", "door": None, "coordinator": 1, "lag_records": 6,

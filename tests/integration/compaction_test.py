@@ -110,7 +110,7 @@ class CompactionTest(ClusterCase):
         self.cluster.stop(3)
         self.addCleanup(self.cluster.start, 3)
         self.do("produce", "users", "--json", data=lines_of([("gone", None), ("kept", "new")]))
-        self.eventually(lambda: "except on node 3, which is away" in self.do("topic", "compact", "users", "--wait"),
+        self.eventually(lambda: "except on node 3, which is down" in self.do("topic", "compact", "users", "--wait"),
                         "node 3 alone to be away")
         self.assertEqual(self.read("users"), [(2, "gone", None), (3, "kept", "new")])
         self.eventually(lambda: self.causes().get("compaction_held_back", {}).get("nodes") == [3], "the notice")

@@ -137,7 +137,7 @@ class OneNodeTest(DamageCase):
         (node.folder / "copy").rename(node.data)
         self.assertNotEqual(self.jangada("produce", "large", "--value", "unsure", "--timeout", "3").returncode, 0)
         self.assertNotIn(node.wait(60), (None, 0))
-        self.assertIn("put the node's own folder back", node.log.read_text())
+        self.assertIn("put the node's own directory back", node.log.read_text())
         shutil.rmtree(node.data)
         own.rename(node.data)
         self.cluster.start(1)

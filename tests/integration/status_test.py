@@ -59,7 +59,7 @@ class StatusTest(StatusCase):
 
         killed_at = time.time()
         cluster.kill(3)
-        down = self.await_status("node_down", "6 partitions are one failure from standing still", zone="IST-5:30")
+        down = self.await_status("node_down", "6 partitions become unavailable if one more node fails", zone="IST-5:30")
         since = datetime.datetime.fromisoformat(down["since"])
         self.assertTrue(killed_at - 10 <= since.timestamp() <= time.time(), down)
         self.assertTrue(down["what"].endswith(f" {since + datetime.timedelta(hours=5.5):%H:%M}"), down)
@@ -75,7 +75,7 @@ class StatusTest(StatusCase):
         wait_until(lambda: gauge(cluster, 1, "jangada_partitions_without_leader") == 6, 60, "the gauge")
         ran = self.cli.run("status")
         self.assertEqual(ran.code, 4, ran)
-        self.assertRegex(ran.out, r"(?m)^critical: node 2 has been down since .*6 partitions stand still.*recover$")
+        self.assertRegex(ran.out, r"(?m)^critical: node 2 has been down since .*6 partitions are unavailable.*recover$")
 
     def test_trouble_with_a_certificate_is_named_while_clients_are_still_served(self) -> None:
         cluster = self.enterContext(ClosedCluster(nodes=1))
@@ -113,7 +113,7 @@ if RELEASED:
             level = feature_level(self.cluster)  # a new cluster raises it before its first topic
             self.await_status(None, '3 of 3 nodes up, 6 partitions"')
             self.cluster.kill(3)
-            down = self.await_status("node_down", "6 partitions are one failure from standing still")
+            down = self.await_status("node_down", "6 partitions become unavailable if one more node fails")
             self.assertRegex(down["what"], r"^node 3 (is|has been) down")
             self.assertEqual(down["since"] is None, level == 1, "nodes of feature level 1 report no time")
             self.cluster.start(3)

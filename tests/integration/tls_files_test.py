@@ -47,7 +47,7 @@ class FilesTest(TlsCase):
         for host in ("log.test:9092", "0.0.0.0", "a b", "2=", "10.0.0"):
             refused("is not a host", "create", "--node", host)
         refused("cannot name a certificate", "create", "--client", "../up")
-        refused("has no folder 'node-9'", "renew", "admin", "node-9")
+        refused("has no directory 'node-9'", "renew", "admin", "node-9")
         (self.other_authority() / "admin").rename(self.certs / "foreign")
         refused("comes from another authority", "renew")
         (self.certs / "ca.key").unlink()

@@ -115,7 +115,7 @@ Result<x509::Certificate> Renew(const Identity& authority, const x509::Certifica
   if (X509_verify(old.get(), authority.key.get()) != 1) {
     return Error{ErrorCode::kFailedPrecondition,
                  "the certificate '" + x509::Subject(old.get()) +
-                     "' comes from another authority; move its folder away, and create it anew"};
+                     "' comes from another authority; move its directory away, and create it anew"};
   }
   x509::Certificate renewed(X509_dup(old.get()), X509_free);
   TRY(DateAndSign(renewed.get(), authority, days));

@@ -94,12 +94,13 @@ Result<Identity> Folder::ReadAuthority() const {
   if (!authority.ok()) {
     return Error{ErrorCode::kFailedPrecondition,
                  authority.error().message +
-                     "; name the folder in which `jangada cert create` made the authority"};
+                     "; name the directory in which `jangada cert create` made the authority"};
   }
   if (x509::CheckDates(authority->certificate.get()).ok()) return authority;
-  return Error{ErrorCode::kFailedPrecondition,
-               "the authority in " + path_.string() +
-                   " is not valid today; check the clock, or create a new one in another folder"};
+  return Error{
+      ErrorCode::kFailedPrecondition,
+      "the authority in " + path_.string() +
+          " is not valid today; check the clock, or create a new one in another directory"};
 }
 
 Result<Identity> Folder::Read(const std::string& holder) const { return ReadPair(holder + "/tls"); }

@@ -144,39 +144,40 @@ Status AlterReplicas(const Context& context, const std::vector<std::string>& top
 
 Command BalanceRow() {
   const auto options = std::make_shared<BalanceOptions>();
-  return {.name = "balance",
-          .about = "Even out leaders within each topic, then replicas by bytes",
-          .more =
-              "Prints a plan, asks on a terminal (--yes answers beforehand), and follows the moves "
-              "until they are done or a given --timeout is over. Partitions serve throughout and "
-              "stay spread over racks. After an interruption the moves that have begun continue; "
-              "repeat the command for the rest.",
-          .arguments = {{.names = "TOPIC",
-                         .target = &options->topics,
-                         .help = "Move only these topics' partitions (default: all)",
-                         .completion = Completion::kTopics}},
-          .options = {{.names = "--dry-run",
-                       .target = &options->dry_run,
-                       .help = "Print the plan, change nothing"},
-                      {.names = "--leaders-only",
-                       .target = &options->leaders_only,
-                       .help = "Change preferred leaders only, which copies nothing"},
-                      RateOption(&options->limits),
-                      {.names = "--parallel",
-                       .value = "N",
-                       .target = &options->limits.parallel,
-                       .help = "Copy at most so many partitions at once",
-                       .at_least = 1}},
-          .examples = {{"What would move", "jangada cluster balance --dry-run"},
-                       {"Fill a new node slowly", "jangada cluster balance --rate 10MiB"}},
-          .json = R"({"applied": "boolean",
+  return {
+      .name = "balance",
+      .about = "Rebalance the nodes: even out leaders within each topic, then replicas by bytes",
+      .more =
+          "Prints a plan, asks on a terminal (--yes answers beforehand), and follows the moves "
+          "until they are done or a given --timeout is over. Partitions serve throughout and "
+          "stay spread over racks. After an interruption the moves that have begun continue; "
+          "repeat the command for the rest.",
+      .arguments = {{.names = "TOPIC",
+                     .target = &options->topics,
+                     .help = "Move only these topics' partitions (default: all)",
+                     .completion = Completion::kTopics}},
+      .options = {{.names = "--dry-run",
+                   .target = &options->dry_run,
+                   .help = "Print the plan, change nothing"},
+                  {.names = "--leaders-only",
+                   .target = &options->leaders_only,
+                   .help = "Change preferred leaders only, which copies nothing"},
+                  RateOption(&options->limits),
+                  {.names = "--parallel",
+                   .value = "N",
+                   .target = &options->limits.parallel,
+                   .help = "Copy at most so many partitions at once",
+                   .at_least = 1}},
+      .examples = {{"What would move", "jangada cluster balance --dry-run"},
+                   {"Fill a new node slowly", "jangada cluster balance --rate 10MiB"}},
+      .json = R"({"applied": "boolean",
  "moves": [{"topic": "string", "partition": "integer", "from": ["integer"], "to": ["integer"],
             "copy_bytes": "integer"}],
  "nodes": [{"node": "integer",
             "before": {"leaders": "integer", "replicas": "integer", "bytes": "integer"},
             "after": {"leaders": "integer", "replicas": "integer", "bytes": "integer"}}]})",
-          .also = {"rebalance", "spread"},
-          .run = [options](const Context& context) { return Balance(context, *options); }};
+      .also = {"rebalance", "spread"},
+      .run = [options](const Context& context) { return Balance(context, *options); }};
 }
 
 }  // namespace jangada::client

@@ -35,7 +35,9 @@ Status ShowBackup(const Context& context) {
 Command BucketStatusRow() {
   return {
       .name = "status",
-      .about = "How old the backup is, what the bucket holds, and why uploads stand still",
+      .about =
+          "The backup's age (the recovery point, RPO), what the bucket holds, and why uploads are "
+          "stalled",
       .more =
           "The bucket has every record that was acknowledged longer ago than the backup's "
           "age. Each node uploads the partitions that it leads. STORED counts their chunks, "
@@ -196,7 +198,7 @@ Command BucketTakeOverRow() {
       .name = "take-over",
       .about = "Make this cluster the owner of a backup that it only reads",
       .more =
-          "After a rehearsal, or a restore from copied folders, a cluster reads its backup "
+          "After a rehearsal, or a restore from copied directories, a cluster reads its backup "
           "and uploads nothing. This makes it the owner, and the former owner stops "
           "uploading. Refused if that one wrote within the last minute. Asks first on a "
           "terminal; --yes answers beforehand.",

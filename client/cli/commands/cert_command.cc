@@ -136,7 +136,8 @@ Status Create(const Context& context, const Values& values) {
     TRY_ASSIGN(const Identity made, cert::MakeAuthority());
     TRY(folder.AddAuthority(made));
     files.emplace_back("ca.crt");
-    advice += "\nKeep ca.key and the folder admin secret: each gives full access to the cluster.\n";
+    advice +=
+        "\nKeep ca.key and the directory admin secret: each gives full access to the cluster.\n";
   }
   TRY_ASSIGN(const Identity authority, folder.ReadAuthority());
   for (const auto& [subfolder, holder] : plan) {
@@ -146,7 +147,7 @@ Status Create(const Context& context, const Values& values) {
   }
   if (!values.nodes.empty()) {
     advice +=
-        "\nCopy each node's folder to its machine, owned by the node's user, and configure:\n"
+        "\nCopy each node's directory to its machine, owned by the node's user, and configure:\n"
         "  tls.dir: /etc/jangada/tls\n  security.authentication: true\n  security.acls: true\n";
   }
   return Show(context, values.dir, files, advice);
@@ -160,7 +161,7 @@ Status Renew(const Context& context, const Values& values) {
   for (const std::string& holder : values.holders.empty() ? all : values.holders) {
     if (std::ranges::count(all, holder) == 0) {
       return Error{ErrorCode::kNotFound,
-                   values.dir + " has no folder '" + holder +
+                   values.dir + " has no directory '" + holder +
                        "' with a certificate; `jangada cert list` shows them"};
     }
     Identity& identity = renewed[holder];
@@ -190,7 +191,7 @@ Command Row(Command row, const std::shared_ptr<Values>& values,
             Status (*run)(const Context&, const Values&)) {
   row.arguments.insert(row.arguments.begin(), {.names = "DIR",
                                                .target = &values->dir,
-                                               .help = "The folder of the certificates",
+                                               .help = "The directory of the certificates",
                                                .required = true,
                                                .completion = Completion::kFiles});
   row.json = kJson;
@@ -213,7 +214,8 @@ Command CertCommands() {
       .about = "Make certificates for nodes and clients, and at first an authority",
       .more =
           "The first run makes an authority for ten years and an administrator's certificate; "
-          "later runs add to them and overwrite nothing. Each node and client gets a folder with "
+          "later runs add to them and overwrite nothing. Each node and client gets a directory "
+          "with "
           "ca.crt, tls.crt, tls.key and, for Java, keystore.pem.",
       .options =
           {{.names = "--node",
@@ -234,11 +236,11 @@ Command CertCommands() {
                       .about = "Extend certificates; their keys and names stay",
                       .arguments = {{.names = "FOLDER",
                                      .target = &values->holders,
-                                     .help = "Folders in DIR, such as admin; by default all"}},
+                                     .help = "Directories in DIR, such as admin; by default all"}},
                       .options = {days},
                       .examples = {{"For two more years", "jangada cert renew certs"}}};
   const Command list{.name = "list",
-                     .about = "Show a folder's certificates and when they expire",
+                     .about = "Show a directory's certificates and when they expire",
                      .examples = {{"All that an authority has made", "jangada cert list certs"}}};
   return {.name = "cert",
           .about = "Make and renew a cluster's TLS certificates",

@@ -41,7 +41,7 @@ Result<TopicView> TopicNamed(const Context& context, const std::string& name) {
   return std::move(view.topics.front());
 }
 
-/// Returns the members that are away. It waits as long as the passes take; --timeout bounds only
+/// Returns the members that are down. It waits as long as the passes take; --timeout bounds only
 /// the time without a leader.
 Result<std::vector<int32_t>> AwaitPasses(const Context& context, const TopicView& asked,
                                          const std::map<int32_t, int64_t>& clean_points) {
@@ -90,8 +90,8 @@ Status CompactTopic(const Context& context, const CompactOptions& options) {
   }
   TRY_ASSIGN(const std::vector<int32_t> absent, AwaitPasses(context, asked, clean_points));
   const std::string except = absent.size() == 1
-                                 ? ", except on node " + JoinNumbers(absent) + ", which is away"
-                                 : ", except on nodes " + JoinNumbers(absent) + ", which are away";
+                                 ? ", except on node " + JoinNumbers(absent) + ", which is down"
+                                 : ", except on nodes " + JoinNumbers(absent) + ", which are down";
   return Answer(context, json::Compacted(topic, clean_points, true, absent),
                 "compacted " + what + (absent.empty() ? "" : except));
 }
@@ -113,7 +113,7 @@ Command CompactTopicRow() {
                   {.names = "--wait",
                    .target = &options->wait,
                    .help = "Return when every replica that answers is compacted, however long that "
-                           "takes; name the nodes that are away, and fail if a pass fails"}},
+                           "takes; name the nodes that are down, and fail if a pass fails"}},
       .examples = {{"With a progress bar", "jangada topic compact customers --wait"}},
       .json = R"({"topic": "string", "done": "boolean", "absent_nodes": ["integer"],
  "partitions": [{"partition": "integer", "clean_point": "integer"}]})",

@@ -63,7 +63,7 @@ std::vector<GroupLag> LagsOf(Client& client, const GroupListView& view, int64_t 
 }
 
 Table GroupsTable(const GroupListView& view, const std::vector<GroupLag>& lags, bool with_missed) {
-  std::vector<std::string> header = {"GROUP", "STATE", "DOOR", "COORDINATOR", "LAG", "LAG-SECONDS"};
+  std::vector<std::string> header = {"GROUP", "STATE", "API", "COORDINATOR", "LAG", "LAG-SECONDS"};
   const bool with_type =
       std::ranges::count(view.groups, GroupType::kConsumer, &GroupEntry::type) > 0;
   if (with_type) header.emplace_back("TYPE");
@@ -105,8 +105,8 @@ Command GroupListRow() {
           .about = "All consumer groups, of both APIs, and their lag",
           .more =
               "STATE: stable; empty (no members: what was committed is kept); preparing-rebalance "
-              "and completing-rebalance (partitions are being assigned). DOOR: kafka or grpc, the "
-              "API that its members use. LAG: records that it has not read. LAG-SECONDS: the age "
+              "and completing-rebalance (partitions are being assigned). API: kafka or grpc, "
+              "whichever its members use. LAG: records that it has not read. LAG-SECONDS: the age "
               "of the oldest of them. Both are left out where it has committed nothing, or a "
               "partition does not answer, and in place of 0 while it reads a partition that has "
               "records but no commit. TYPE, shown unless all are classic: consumer where the "

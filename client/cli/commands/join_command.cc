@@ -194,8 +194,9 @@ class Join {
     }
     const bool answers = own && IsCurrent(*own);
     if (options_.set_aside) return answers ? Status() : ConfirmLeavingByConfig();
-    const std::string how = "give --set-aside to join without them: they stay in a folder inside " +
-                            config_.Get("data_dir");
+    const std::string how =
+        "give --set-aside to join without them: they stay in a directory inside " +
+        config_.Get("data_dir");
     if (!answers) {
       return Refusal("this machine's node does not answer and may hold records; start it, or " +
                      how);
@@ -343,7 +344,8 @@ Command NodeJoinRow() {
           .more =
               "Configures the node, admits it, restarts it, and waits until it is a member or "
               "--timeout is over (60s, unless given). No data is deleted: what the node held moves "
-              "to the folder before-join-N inside its data folder. On a member the command changes "
+              "to the directory before-join-N inside its data directory. On a member the command "
+              "changes "
               "nothing. Needs root.",
           .arguments = {{.names = "MEMBER",
                          .target = &values->member,

@@ -42,7 +42,7 @@ Command AddRow() {
         TRY(context.client.AddNode(*node, context.timeout_ms));
         return Answer(context, json::NodeChange(*node, "admitted"),
                       "node " + std::to_string(*node) +
-                          " is admitted; start it with an empty data folder and, unless it is a "
+                          " is admitted; start it with an empty data directory and, unless it is a "
                           "seed node, with cluster.join: true");
       }};
 }
@@ -83,7 +83,7 @@ Command RemoveRow() {
       .more =
           "Its replicas move to other nodes that can take them, and the command waits until that "
           "is done, or --timeout is over (60s, unless given); the removal then continues. Its data "
-          "folder can't rejoin under any id. Removing a node that is down purges the deleted "
+          "directory can't rejoin under any id. Removing a node that is down purges the deleted "
           "topics that have no majority without it. Asks first on a terminal; --yes answers "
           "beforehand.",
       .arguments = {NodeArgument(node.get())},

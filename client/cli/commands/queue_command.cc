@@ -165,7 +165,8 @@ Option DeadLettersOption(std::string* topic) {
   return {.names = "--dead-letters",
           .value = "TOPIC",
           .target = topic,
-          .help = std::string("The topic that gets a letter for each dead record, with the record "
+          .help = std::string("The dead-letter queue (DLQ): a topic that gets a letter for each "
+                              "dead record, with the record "
                               "in it unless ") +
                   kCopyRecordKey + " is set to false",
           .completion = Completion::kTopics,
@@ -186,7 +187,7 @@ Command QueueCreateRow() {
       .more =
           "The settings are changed first. In a topic that it reads already, the queue stays "
           "where it is. Unless they are set, a new queue gets share.retry.backoff.ms=10s and "
-          "share.deliver.at.enable=true.",
+          "share.deliver.at.enable=true. The visibility timeout is share.record.lock.duration.ms.",
       .arguments = {QueueArgument(&options->queue),
                     {.names = "TOPIC",
                      .target = &options->topics,

@@ -190,7 +190,7 @@ Command QueueRedriveRow() {
           "GONE-OFFSETS names the last of them.",
       .arguments = {QueueArgument(&options->queue), OrderTopicsArgument(&options->topics)},
       .options = {PartitionOption(&options->partitions), DeadOffsetsOption(&options->offsets)},
-      .examples = {{"After the workers' fault is mended", "jangada queue redrive mailers"},
+      .examples = {{"After the workers' bug is fixed", "jangada queue redrive mailers"},
                    {"One job", "jangada queue redrive mailers mails -p 0 --offsets 7"}},
       .json = R"({"queue": "string",
  "partitions": [{"topic": "string", "partition": "integer", "redriven": "integer",

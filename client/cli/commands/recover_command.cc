@@ -246,7 +246,7 @@ std::string LastWord(const v1::RecoveryPlan& plan) {
   const auto is_removed = [](const v1::PlannedNode& node) { return node.remove(); };
   if (std::ranges::none_of(plan.nodes(), is_removed)) return word;
   return word + ". For each lost node (" + NodesText(plan, is_removed) +
-         "): `jangada node add NODE`, then start it with an empty data folder; replicas are "
+         "): `jangada node add NODE`, then start it with an empty data directory; replicas are "
          "restored automatically";
 }
 

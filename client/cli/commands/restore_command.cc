@@ -216,7 +216,7 @@ Command RestoreRow() {
                    {"Restore it", "jangada cluster restore --apply plan.json"},
                    {"Try it beside the running cluster",
                     "jangada cluster restore --apply plan.json --rehearse"},
-                   {"Plan for the moment before a mistake",
+                   {"Plan a point-in-time restore, to the moment before a mistake",
                     "jangada cluster restore --until 2026-11-22T04:00:00Z --save plan.json"}},
       .json = kRestoreShape,
       .run = [options](const Context& context) {

@@ -103,7 +103,7 @@ Status Verdict(const std::vector<NodeScrub>& scrubs) {
       return Error{
           ErrorCode::kFailedPrecondition,
           name +
-              " has a damaged file that it cannot mend, and its next start may lose its "
+              " has a damaged file that it cannot repair, and its next start may lose its "
               "store; its log names the file. Do not restart it before each of its partitions, "
               "also those of __consumer_offsets, has two replicas on other nodes"};
     }
@@ -162,7 +162,7 @@ Command NodeScrubRow() {
       .name = "scrub",
       .about = "Check all that nodes store now, and repair what is damaged",
       .more =
-          "The nodes read their files and every entry from their disks at full speed. They mend "
+          "The nodes read their files and every entry from their disks at full speed. They repair "
           "files from parity or memory, and replace damaged entries by sound copies from other "
           "replicas. They do the same slowly by themselves (storage.scrub_interval_hours). Exits "
           "with 5 if damage is left.",

@@ -197,7 +197,8 @@ Command TopicDescribeRow() {
           .about = "A topic, its settings and its partitions",
           .more =
               "REPLICAS are the nodes that should hold a partition, VOTERS those that do, "
-              "CAUGHT-UP those that hold all of it. START and END are offsets: of the first "
+              "CAUGHT-UP those that hold all of it (the in-sync replicas, ISR). START and END are "
+              "offsets: of the first "
               "record, and of the next one to come. A compacted topic has a second table: DIRTY is "
               "what came since compaction was last due, and the last pass is the leader's.",
           .arguments = {TopicArgument(name.get())},

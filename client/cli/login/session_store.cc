@@ -82,7 +82,7 @@ Result<std::optional<LoginSession>> SessionStore::Find(const ClusterBinding& clu
 }
 
 Status SessionStore::Locked(const std::function<Status()>& change) const {
-  if (folder_.empty()) return Invalid("there is no folder for the session; set $HOME");
+  if (folder_.empty()) return Invalid("there is no directory for the session; set $HOME");
   std::error_code ignored;
   std::filesystem::create_directories(folder_.parent_path(), ignored);
   if (mkdir(folder_.c_str(), kOwnFolderMode) != 0 && errno != EEXIST) {

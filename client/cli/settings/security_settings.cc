@@ -16,7 +16,7 @@ namespace {
 
 constexpr SecuritySetting kSettings[] = {
     {"tls_dir", &SecuritySettings::tls_dir, "DIR", true,
-     "A folder with ca.crt and, optionally, tls.crt and tls.key"},
+     "A directory with ca.crt and, optionally, tls.crt and tls.key"},
     {"tls_ca", &SecuritySettings::tls_ca, "FILE", true,
      "The nodes' authority, if the system does not trust it"},
     {"tls_cert", &SecuritySettings::tls_cert, "FILE", true, "A client certificate"},

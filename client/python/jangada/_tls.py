@@ -154,7 +154,7 @@ def diagnose(address: str, tls: Tls | None) -> str | None:
             if speaks_plaintext():
                 return None
             with _trusting(ssl.PROTOCOL_TLS_CLIENT).wrap_socket(connect()):
-                return f"{address} requires TLS; give the cluster's authority as tls_ca, or a folder as tls_dir"
+                return f"{address} requires TLS; give the cluster's authority as tls_ca, or a directory as tls_dir"
         name = tls.server_name or host
         try:
             with tls.context.wrap_socket(connect(), server_hostname=name) as secured:

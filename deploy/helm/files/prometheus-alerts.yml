@@ -227,7 +227,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The uploads of {{ $labels.instance }} to the bucket, or its part of a restore, stand still."
+          summary: "The uploads of {{ $labels.instance }} to the bucket, or its part of a restore, are stalled."
           description: "The backup ages, and tiered topics fill the disks. `jangada bucket status` names the cause."
 
       - alert: JangadaBackupOld

@@ -1,4 +1,4 @@
-{{- /* files/prometheus-alerts.yml is a copy of deploy/prometheus-alerts.yml, because a chart reads only its own folder. */ -}}
+{{- /* files/prometheus-alerts.yml is a copy of deploy/prometheus-alerts.yml, because a chart reads only its own directory. */ -}}
 {{- if (.Values.prometheusRule).enabled }}
 {{- $name := include "jangada.name" . }}
 {{- $values := .Values.prometheusRule }}

@@ -34,8 +34,8 @@ void CloseToOtherAccounts(const std::string& data_dir) {
   if ((fs::status(data_dir, error).permissions() & fs::perms::others_all) == fs::perms::none)
     return;
   fs::permissions(data_dir, fs::perms::others_all, fs::perm_options::remove, error);
-  if (!error) return log::Info("closed the data folder to other accounts path={}", data_dir);
-  log::Warn("other accounts may read the credentials in the data folder; run `chmod o-rwx {}`",
+  if (!error) return log::Info("closed the data directory to other accounts path={}", data_dir);
+  log::Warn("other accounts may read the credentials in the data directory; run `chmod o-rwx {}`",
             data_dir);
 }
 

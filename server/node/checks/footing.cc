@@ -74,10 +74,10 @@ Faults CheckDataFolder(const std::string& path, FolderId opened, std::vector<std
     return {
         {.kind = "data_folder_lost",
          .severity = Severity::kCritical,
-         .what = "lost its data folder",
+         .what = "lost its data directory",
          .impact =
              path + " was removed, moved or mounted over; the node ends at its next write or file",
-         .next = "put the folder back; else stop the node and treat it as a lost disk"}};
+         .next = "put the directory back; else stop the node and treat it as a lost disk"}};
   }
   for (const char* file : {"/meta", "/lock"}) {
     if (IsMissing(path + file)) missing.push_back(path + file);
@@ -87,7 +87,7 @@ Faults CheckDataFolder(const std::string& path, FolderId opened, std::vector<std
     const std::string more = " and " + std::to_string(missing.size() - 1) + " more";
     faults.push_back(
         {.kind = "data_folder_lost",
-         .what = "lost files of its data folder",
+         .what = "lost files of its data directory",
          .impact = missing.front() + (missing.size() > 1 ? more + " are" : " is") + " missing",
          .next = "put them back, and find what removes them; stop no other node meanwhile"});
   }
@@ -101,7 +101,7 @@ Faults CheckDataFolder(const std::string& path, FolderId opened, std::vector<std
     faults.push_back(
         {.kind = "data_folder_lost",
          .severity = Severity::kCritical,
-         .what = "been unable to write its data folder",
+         .what = "been unable to write its data directory",
          .impact = path + folder + ": " + std::generic_category().message(errno),
          .next = "correct its rights, or read in the kernel's log why it is read-only"});
     break;
@@ -121,8 +121,8 @@ Faults CheckLogs(const Config& config) {
     faults.push_back({.kind = "log_unwritable",
                       .what = what,
                       .impact = file + ": " + why,
-                      .next = makes_it_anew ? "mend that; lines are lost meanwhile"
-                                            : "mend that, and send the node SIGHUP"});
+                      .next = makes_it_anew ? "correct that; lines are lost meanwhile"
+                                            : "correct that, and send the node SIGHUP"});
   };
   check(config.log.file, "been unable to write its log file", /*makes_it_anew=*/false);
   check(config.security.audit_file, "been unable to write its audit log", /*makes_it_anew=*/true);

@@ -67,11 +67,11 @@ std::optional<troubles::Report> RunHistory::KeepsEnding(int64_t uptime_ms) const
     if (lasted_ms <= kWindowMs) longest_ms = std::max(longest_ms, lasted_ms);
   }
   if (ends < kManyEnds || uptime_ms > std::max(2 * longest_ms, kMinuteMs)) return std::nullopt;
-  return troubles::Report{
-      .kind = "node_keeps_ending",
-      .what = "ended and restarted again and again",
-      .impact = std::to_string(ends) + " times in a row, and the last time it " + last_end(),
-      .next = "read its log and the kernel's before those times"};
+  return troubles::Report{.kind = "node_keeps_ending",
+                          .what = "been in a crash loop",
+                          .impact = "it has ended " + std::to_string(ends) +
+                                    " times in a row, and the last time it " + last_end(),
+                          .next = "read its log and the kernel's before those times"};
 }
 
 }  // namespace jangada::server

@@ -108,7 +108,7 @@ footing::Faults SelfCheck::FindFaults() {
   if (context_.services.upkeep().scrubber.state().damaged_files > 0) {
     faults.push_back(
         {.kind = "file_damaged",
-         .what = "had a damaged file that it cannot mend",
+         .what = "had a damaged file that it cannot repair",
          .impact = "its log names the file, and its next start may lose its store",
          .next =
              "do not restart it before each of its partitions, also those of __consumer_offsets, "

@@ -47,7 +47,7 @@ Result<storage::DataFolderMeta> MarkedAsRestored(storage::DataFolderMeta meta,
       return Error{ErrorCode::kFailedPrecondition,
                    "the restore '" + meta.restore_name +
                        "' is complete in this data_dir, and nothing was changed: start the node; "
-                       "or, if the folder is a backup made since, restore it under a new name"};
+                       "or, if the directory is a backup made since, restore it under a new name"};
     }
     meta.restored_from = meta.cluster_id;
   }

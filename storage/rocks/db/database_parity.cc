@@ -171,7 +171,7 @@ Result<FileScrub> DatabaseParity::ScrubManifest() {
   TRY_ASSIGN(const std::string path, CurrentManifest(database_));
   TRY_ASSIGN(const bool is_sound, IsManifestSound(path, path == manifest_ ? manifest_bytes_ : 0));
   if (path.empty() || !is_sound || manifest_copy_.WasReplaced(path)) {
-    log::Error("the MANIFEST is damaged and cannot be mended folder={}", database_);
+    log::Error("the MANIFEST is damaged and cannot be repaired folder={}", database_);
     ++found.damaged;
     return found;
   }

@@ -76,9 +76,10 @@ class RealMarkFile final : public MarkFile {
   }
   Status CheckFolder() const override {
     if (!folder_.WasReplaced()) return {};
-    return Error{ErrorCode::kIoError, folder_.path() +
-                                          " was replaced or mounted over while the node ran; put "
-                                          "the node's own folder back before you start it again"};
+    return Error{ErrorCode::kIoError,
+                 folder_.path() +
+                     " was replaced or mounted over while the node ran; put "
+                     "the node's own directory back before you start it again"};
   }
 
  private:

@@ -205,7 +205,8 @@ TEST_F(DiagnoseTest, ADeadNodeIsOneLineWithTimeImpactAndNextStep) {
   EXPECT_EQ(Causes(), "WARNING node_down 3");
   EXPECT_EQ(
       FirstLine(),
-      "node 3 has been down since 17:20: 1,014 partitions are one failure from standing still; "
+      "node 3 has been down since 17:20: 1,014 partitions become unavailable if one more node "
+      "fails; "
       "read the end of its log and start it, or if it is gone for good: jangada node remove 3");
   EXPECT_EQ(CountPartitions(Report(1)).at_risk(), 1'014);
 }

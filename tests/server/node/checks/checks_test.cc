@@ -64,7 +64,7 @@ TEST_F(FilesTest, AFolderThatWasReplacedOrLostFilesIsAFault) {
             "7.seg and 1 more are missing");
   fs::rename(data, root_ + "/moved");
   Write("/data/meta", "");
-  EXPECT_EQ(footing::CheckDataFolder(data, opened, {}).at(0).what, "lost its data folder");
+  EXPECT_EQ(footing::CheckDataFolder(data, opened, {}).at(0).what, "lost its data directory");
 }
 
 TEST(NextStart, IsJudgedBeforeItComes) {
