@@ -132,7 +132,7 @@ void PartitionCopy::Fail(const Error& error, int64_t now_us) {
 void PartitionCopy::Diverge(int64_t offset, const std::string& how) {
   progress_.end_offset = -1;
   progress_.stop_reason =
-      "the source has diverged at offset " + std::to_string(offset) + ": " + how +
+      "the source has diverged at offset " + std::to_string(offset) + " or earlier: " + how +
       "; promote the copy with --source-lost, or delete it to have it copied again";
 }
 

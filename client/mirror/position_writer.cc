@@ -14,7 +14,9 @@ Positions PositionWriter::Plan(const Positions& source, const Positions& here, b
   Positions planned;
   for (const auto& [where, position] : source) {
     const auto present = here.find(where);
-    if (present != here.end()) {
+    if (present != here.end() && present->second.is_mirrored) {
+      if (present->second == position) continue;
+    } else if (present != here.end()) {
       // Whoever has set a position back here wants it so, until the source moves.
       if (Holds(seen_, where, position)) continue;
       if (present->second.offset > position.offset && !Holds(written_, where, present->second))

@@ -193,7 +193,7 @@ Result<Positions> Target::PositionsOf(const SourceGroup& group) const {
              Ask<v1::FetchOffsetsResponse>(client.core(), CallKind::kSlow, timeout_ms, request));
   for (const v1::GroupOffset& one : response.offsets()) {
     if (one.offset() >= 0)
-      positions[{one.topic(), one.partition()}] = {one.offset(), one.metadata()};
+      positions[{one.topic(), one.partition()}] = {one.offset(), one.metadata(), one.is_mirrored()};
   }
   return positions;
 }
@@ -210,6 +210,7 @@ Status Target::SetPositions(const SourceGroup& group, const Positions& positions
       offset.set_partition(next->first.partition);
       offset.set_offset(next->second.offset);
       offset.set_metadata(next->second.metadata);
+      offset.set_is_mirrored(true);
     }
     TRY_ASSIGN(const auto response, Ask<v1::CommitOffsetsResponse>(client.core(), CallKind::kChange,
                                                                    timeout_ms, request));

@@ -14,6 +14,7 @@ void MirrorSum::Add(const MirrorView& view) {
   lag_ms = std::max(lag_ms, view.lag_ms);
   silent_ms = std::max(silent_ms, view.silent_ms);
   skipped_offsets += view.skipped_offsets;
+  if (view.lag_records < 0) ++unreported_partitions;
   if (view.needs_verify) ++unverified_partitions;
   if (view.silent_ms > kMirrorSilentMs) ++silent_partitions;
   if (view.stop_reason.empty()) return;

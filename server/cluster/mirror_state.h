@@ -89,6 +89,7 @@ struct MirrorSum {
   std::string stop_reason = {};
   int64_t skipped_offsets = 0;
   int32_t unverified_partitions = 0;
+  int32_t unreported_partitions = 0;
 
   void Add(const MirrorView& view);
 };

@@ -88,11 +88,14 @@ Finding UnverifiedMirrors(const Mirrors& unverified) {
 }
 
 Finding RunningMirrors(const Mirrors& running) {
+  const std::string lag =
+      running.Total(&Sum::unreported_partitions) > 0
+          ? " has not reported how far it is"
+          : " is " + Counted(running.Total(&Sum::lag_records), "{record|records}") + " and " +
+                std::to_string(running.Greatest(&Sum::lag_ms) / 1000) + " s";
   return {.kind = "mirroring",
           .severity = v1::Cause::NOTICE,
-          .what = "the mirror of " + running.Topics() + " is " +
-                  Counted(running.Total(&Sum::lag_records), "{record|records}") + " and " +
-                  std::to_string(running.Greatest(&Sum::lag_ms) / 1000) + " s behind its source",
+          .what = "the mirror of " + running.Topics() + lag + " behind its source",
           .impact = "producers are refused there",
           .partitions = static_cast<int32_t>(running.Total(&Sum::partitions)),
           .next = "see: jangada mirror status"};

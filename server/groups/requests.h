@@ -145,6 +145,10 @@ struct LeftGroup {
 
 // ---- offsets ----
 
+/// In place of a leader epoch: a mirror has copied the offset. Never changes silently:
+/// docs/storage-format.md.
+inline constexpr int32_t kMirroredOffsetEpoch = -2;
+
 struct OffsetToCommit {
   TopicPartition where;
   int64_t offset = 0;

@@ -53,6 +53,7 @@ void WriteMirrorSum(const MirrorSum& sum, v1::MirrorSum* out) {
   out->set_stop_reason(sum.stop_reason);
   out->set_skipped_offsets(sum.skipped_offsets);
   out->set_unverified_partitions(sum.unverified_partitions);
+  out->set_unreported_partitions(sum.unreported_partitions);
 }
 
 void AddMirrors(std::vector<MirrorSum> sums, v1::NodeReport& report) {

@@ -236,6 +236,7 @@ class CopyTest(MirrorCase):
         target.apply("--force")
         target.do("wait", self.name, "--ready")
         self.assertEqual(stored_batches(target, self.name)[:5], batches)
+        self.assertEqual([(one["state"], one["lag_records"]) for one in mirror.status()["topics"]], [("waiting", None)])
         self.assertIn("is a mirror", target.attempt("produce", self.name, "--key", "k", "--value", "v").stderr)
         self.fill(1)
         with mirror:

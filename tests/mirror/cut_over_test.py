@@ -143,6 +143,20 @@ class CutOverTest(MirrorCase):
             self.assertEqual(mirror.promote()["notes"],
                              [f"group '{self.name}' keeps offset 20 in {self.name}/0; the source has 4"])
 
+    def test_a_group_that_is_rewound_at_the_source_while_no_mirror_runs_follows(self):
+        self.there.create_topic(self.name)
+        self.fill(30)
+        mirror = self.mirror()
+        for offset in (20, 10):
+            self.there.commit(self.name, self.name, {0: offset})
+            with mirror:
+                eventually(lambda offset=offset: self.committed() == {0: offset}, "the offset to follow")
+        self.there.commit(self.name, self.name, {0: 5})
+        self.target.run("topic", "alter", self.name, "--set", "retention.ms=30d")
+        self.assertEqual(mirror.promote()["notes"], [])
+        self.assertEqual(self.read_and_commit(self.target, 1), [5])
+        self.assertEqual(json.loads(self.target.run("topic", "describe", self.name, "-o", "json"))["configs"], {})
+
     def test_offsets_wait_for_the_output_and_a_lost_source_says_the_age(self):
         output = f"{self.name}-output"
         for topic in (self.name, output):
@@ -181,6 +195,17 @@ class CutOverTest(MirrorCase):
         with jangada.Worker(self.here, self.name, self.name) as worker:
             self.assertEqual(worker.poll(PATIENCE).offset, 6)
 
+    def test_promote_says_how_many_finished_jobs_a_queue_repeats(self):
+        self.there.create_topic(self.name)
+        self.fill(5)
+        with jangada.Worker(self.there, self.name, self.name) as worker:
+            jobs = [worker.poll(PATIENCE) for _ in range(5)]
+            for job in jobs[1:]:
+                job.ack().result(PATIENCE)
+        with self.mirror() as mirror:
+            mirror.await_ends(self.ends())
+            self.assertEqual(mirror.promote()["notes"], [f"queue '{self.name}' may repeat up to 4 finished jobs"])
+
     def test_a_closed_source_shows_no_secret_and_plan_says_what_it_cannot_see(self):
         source = self.enterContext(ClosedCluster(nodes=1, settings=SETTINGS))
         user = source.user("mirror")
@@ -205,7 +230,9 @@ class CutOverTest(MirrorCase):
         said = self.refusal(mirror("SCRAM-SHA-512", f"{password}x").command("run"))
         self.assertIn("refused the login", said)
         self.assertNotIn(password, said)
+        self.assertIn("cannot see all groups", self.refusal(mirror("PLAIN", password).command("promote")))
 
+        source.run("acl", "deny", "User:*", "--topic", self.name, "--operation", "write")
         source.allow(user, "--cluster", "--operation", "describe,describe-configs")
         closed = mirror("SCRAM-SHA-512", password)
         plan = closed.json("plan")
@@ -213,6 +240,8 @@ class CutOverTest(MirrorCase):
         for command in ("jangada user create mirror", "jangada acl allow User:mirror --group seen --operation describe",
                         "jangada quota set --for-user 'o'\\''hara' --fetch 1000000"):
             self.assertIn(command, plan["commands"])
+        self.assertNotIn("acl deny", " ".join(plan["commands"]))
+        self.assertIn("acl deny", " ".join(plan["warnings"]))
         with closed:
             closed.await_ends({(self.name, 0): 1})
             self.assertIn("leave it out of --groups", self.refusal(closed.command("promote")))

@@ -48,14 +48,14 @@ class Promotion {
       : context_(context), options_(options), setup_(setup) {}
 
   Result<CutOver> Run(const CutOverTimes& times) {
+    TRY(CheckSeesGroups());
     TRY(AwaitQuiet(times));
     TRY(CompareLastRecords());
     TRY(CopySettings());
-    for (const mirror::SourceGroup& group : view_.groups.groups) TRY(CopyPositions(group));
-    TRY_ASSIGN(const bool sees_all, mirror::SeesAllGroups(source_));
-    if (!sees_all)
-      done_.notes.emplace_back(
-          "the source's user cannot see all groups, so others may have no offsets here");
+    for (mirror::SourceGroup group : view_.groups.groups) {
+      if (group.is_queue) SkipFinishedJobs(group);
+      TRY(CopyPositions(group));
+    }
     TRY_ASSIGN(const std::vector<std::string> early, ReadMovedEnds());
     if (!early.empty()) return NotPromoted(early);
     for (const mirror::MirroredTopic& topic : view_.mirrors.topics()) {
@@ -68,6 +68,19 @@ class Promotion {
   }
 
  private:
+  /// A group that is not seen would begin again here.
+  Status CheckSeesGroups() {
+    TRY_ASSIGN(const bool sees_all, mirror::SeesAllGroups(source_));
+    if (sees_all || options_.groups.empty()) return {};
+    const std::string fault = "the source's user cannot see all groups";
+    if (options_.groups == MirrorOptions().groups) {
+      return NotPromoted(
+          {fault + "; allow it Describe on the cluster, or name the groups with --groups"});
+    }
+    done_.notes.push_back(fault + ", so those that it may not describe have no offsets here");
+    return {};
+  }
+
   /// A source that is quiet by the deadline gets the time to prove it.
   Status AwaitQuiet(const CutOverTimes& times) {
     Progress progress(context_.output);
@@ -135,6 +148,21 @@ class Promotion {
     return {};
   }
 
+  /// A start offset may trail what its queue has finished. The source is quiet, so a queue without
+  /// unfinished jobs has finished all up to the end.
+  void SkipFinishedJobs(mirror::SourceGroup& queue) {
+    int64_t repeated = 0;
+    for (auto& [where, position] : queue.positions) {
+      const auto end = view_.ends.find(where);
+      if (end == view_.ends.end()) continue;
+      if (position.unfinished == 0) position.offset = end->second;
+      repeated += end->second - position.offset - std::max<int64_t>(position.unfinished, 0);
+    }
+    if (repeated <= 0) return;
+    done_.notes.push_back("queue '" + queue.name + "' may repeat up to " +
+                          Counted(repeated, "finished job"));
+  }
+
   Status CopyPositions(const mirror::SourceGroup& group) {
     TRY_ASSIGN(mirror::Positions here, setup_.target.PositionsOf(group));
     const mirror::Positions planned =
@@ -146,6 +174,12 @@ class Promotion {
     for (const auto& [where, position] : group.positions) {
       const int64_t offset =
           written.ok() && planned.contains(where) ? position.offset : here[where].offset;
+      const mirror::GroupPosition& former = here[where];
+      if (!group.is_queue && !former.is_mirrored && former.offset >= 0 && former.offset < offset) {
+        done_.notes.push_back("group '" + group.name + "' had offset " +
+                              std::to_string(former.offset) + " of its own in " +
+                              mirror::NameOf(where) + ", and now has the source's");
+      }
       if (offset == position.offset) continue;
       done_.notes.push_back("group '" + group.name + "' keeps " +
                             (offset < 0 ? "no offset" : "offset " + std::to_string(offset)) +

@@ -18,7 +18,13 @@ std::string MirrorStateOf(const mirror::MirroredTopic& topic) {
   if (sum.stopped_partitions() > 0) return "stopped";
   if (sum.silent_partitions() > 0) return "silent";
   if (sum.partitions() < topic.partitions()) return "unavailable";
-  return sum.unverified_partitions() > 0 ? "unverified" : "mirroring";
+  if (sum.unverified_partitions() > 0) return "unverified";
+  return sum.unreported_partitions() > 0 ? "waiting" : "mirroring";
+}
+
+bool KnowsLag(const mirror::MirroredTopic& topic) {
+  const v1::MirrorSum& sum = topic.sum();
+  return sum.has_source() && sum.partitions() - sum.unreported_partitions() == topic.partitions();
 }
 
 json::Json MirrorsAsJson(const v1::DescribeMirrorsResponse& mirrors) {
@@ -29,8 +35,8 @@ json::Json MirrorsAsJson(const v1::DescribeMirrorsResponse& mirrors) {
                       {"state", MirrorStateOf(topic)},
                       {"partitions", topic.partitions()},
                       {"source_cluster_id", json::TextOrNull(topic.source_cluster_id())},
-                      {"lag_records", topic.sum().lag_records()},
-                      {"lag_ms", topic.sum().lag_ms()}});
+                      {"lag_records", json::OrNull(KnowsLag(topic) ? topic.sum().lag_records() : -1)},
+                      {"lag_ms", json::OrNull(KnowsLag(topic) ? topic.sum().lag_ms() : -1)}});
   }
   for (const v1::MirrorPartition& one : mirrors.partitions()) {
     partitions.push_back({{"topic", one.topic()},
@@ -65,8 +71,9 @@ Status ShowMirrors(const Context& context, const MirrorOptions& options) {
   Table table({"TOPIC", "STATE", "PARTITIONS", "LAG", "BEHIND", "SOURCE"});
   for (const mirror::MirroredTopic& topic : mirrors.topics()) {
     const std::string state = MirrorStateOf(topic);
-    const bool has_lag = topic.sum().has_source();
-    const Tone tone = state == "mirroring" ? Tone::kGood : has_lag ? Tone::kBad : Tone::kPlain;
+    const bool has_lag = KnowsLag(topic);
+    const bool is_bad = topic.sum().has_source() && state != "waiting";
+    const Tone tone = state == "mirroring" ? Tone::kGood : is_bad ? Tone::kBad : Tone::kPlain;
     table.Add({topic.name(),
                {state, tone},
                int64_t{topic.partitions()},
@@ -114,12 +121,12 @@ Command MirrorStatusRow() {
       .name = "status",
       .about = "Show how far the mirrors are behind their source, in records and in time",
       .more =
-          "A topic is mirroring, stopped (a line below says why), silent (no process has reported "
+          "A topic is mirroring, waiting (for the first report to a new leader), stopped (a line below says why), silent (no process has reported "
           "for 45 s), unverified, unavailable (a partition has no leader), demoted or promoted.",
       .options = {TopicsOption(options.get())},
       .examples = {{"All mirrors", "jangada mirror status"}},
       .json = R"({"topics": [{"topic": "string", "state": "string", "partitions": "integer",
-   "source_cluster_id": "string|null", "lag_records": "integer", "lag_ms": "integer"}],
+   "source_cluster_id": "string|null", "lag_records": "integer|null", "lag_ms": "integer|null"}],
  "partitions": [{"topic": "string", "partition": "integer", "start_offset": "integer",
    "end_offset": "integer", "lag_records": "integer|null", "lag_ms": "integer|null",
    "silent_ms": "integer", "missed_offsets": "integer", "needs_verify": "boolean",

@@ -66,10 +66,11 @@ int64_t WallNowUs() {
 }
 
 std::string ProgressBar(int64_t done, int64_t total) {
-  constexpr int64_t kBarWidth = 30;
-  std::string bar(std::clamp<int64_t>(kBarWidth * done / std::max<int64_t>(total, 1), 0, kBarWidth),
-                  '#');
-  bar.resize(kBarWidth, '.');
+  constexpr int64_t kRoomForText = 50;
+  const int64_t width =
+      std::clamp<int64_t>(static_cast<int64_t>(TerminalWidth()) - kRoomForText, 5, 30);
+  std::string bar(std::clamp<int64_t>(width * done / std::max<int64_t>(total, 1), 0, width), '#');
+  bar.resize(static_cast<size_t>(width), '.');
   return "[" + bar + "]";
 }
 

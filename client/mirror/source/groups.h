@@ -14,7 +14,13 @@ namespace jangada::client::mirror {
 struct GroupPosition {
   int64_t offset = -1;
   std::string metadata = {};
-  friend bool operator==(const GroupPosition&, const GroupPosition&) = default;
+  // These two are not compared.
+  bool is_mirrored = false;  // here: a mirror has written it, and no consumer
+  int64_t unfinished = -1;   // at the source: of a queue's jobs; -1: not known
+
+  friend bool operator==(const GroupPosition& a, const GroupPosition& b) {
+    return a.offset == b.offset && a.metadata == b.metadata;
+  }
 };
 
 using Positions = std::map<TopicPartition, GroupPosition>;

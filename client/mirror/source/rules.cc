@@ -64,8 +64,9 @@ bool IsReadable(const auto& response, const std::string& what, SourceRules& rule
 }
 
 void AddUserCommands(Source& source, SourceRules& rules) {
-  const auto response =
-      source.AnyBroker().Call(kafka::DescribeUserScramCredentialsRequest(), {0, 0});
+  kafka::DescribeUserScramCredentialsRequest request;
+  request.users.emplace();  // all; Kafka 4.4 sends no refusal if the list is null
+  const auto response = source.AnyBroker().Call(request, {0, 0});
   if (!IsReadable(response, "users", rules) || response->results.empty()) return;
   for (const auto& one : response->results) {
     rules.commands.push_back(std::string("jangada user create ") +
@@ -95,7 +96,15 @@ void AddAclCommands(Source& source, SourceRules& rules) {
           resource.type == kClusterResource ? " " + option : WithValue(option, resource.name);
       if (resource.pattern_type == kPrefixedPattern) command += " --prefixed";
       if (acl.host != "*") command += WithValue("--host", acl.host);
-      rules.commands.push_back(command.append(" --operation ").append(operation));
+      command.append(" --operation ").append(operation);
+      if (acl.permission != kAllowPermission && acl.principal == "User:*" && acl.host == "*" &&
+          operation == "write") {
+        rules.warnings.push_back(
+            "this ACL looks like the cut-over's, and would stop the mirror and all producers "
+            "here: " + command);
+      } else {
+        rules.commands.push_back(command);
+      }
     }
   }
 }

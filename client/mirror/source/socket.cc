@@ -84,9 +84,13 @@ Status SourceSocket::Handshake(const std::string& host) {
     const Status retry = AwaitRetry(result, POLLIN);
     if (retry.ok()) continue;
     if (const auto verdict = SSL_get_verify_result(tls_); verdict != X509_V_OK) {
+      const bool has_other_name =
+          verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH;
       return Error{ErrorCode::kPermissionDenied,
                    std::string("has a certificate that is not accepted (") +
-                       X509_verify_cert_error_string(verdict) + "); check ssl.truststore.location"};
+                       X509_verify_cert_error_string(verdict) + "); " +
+                       (has_other_name ? "reach it by a name that its certificate has"
+                                       : "check ssl.truststore.location")};
     }
     return Unreachable(retry.error().message + " in the TLS handshake; check security.protocol");
   }

@@ -33,6 +33,8 @@ class _Producer(NamedTuple):
 
 
 def _record(message: Message, partition: int, now_ms: int) -> common_pb2.Record:
+    if not isinstance(message, Message):
+        raise TypeError(f"messages are jangada.Message, not {type(message).__name__}")
     if message.partition not in (None, partition):
         raise ValueError(f"a message names partition {message.partition}, but all go to partition {partition}")
     timestamp_ms = now_ms if message.timestamp_ms is None else message.timestamp_ms

@@ -17,15 +17,16 @@ function stateOf(copy) {
   if (Number(copy.skipped_offsets) > 0) {
     return state("warning", "mirroring", `The source deleted ${plural(copy.skipped_offsets, "offset")} too early.`);
   }
-  return badge("good", "mirroring");
+  return Number(copy.lag_records) < 0 ? badge("notice", "waiting") : badge("good", "mirroring");
 }
 
 function introductionOf(mirror) {
   if (!mirror) return "This topic is no mirror. jangada mirror run copies topics from Kafka or another Jangada.";
   if (!mirror.is_mirror) return "This topic was promoted, and takes producers.";
   if (!mirror.source_cluster_id) return "This topic was demoted. It refuses producers, and has no source yet.";
-  const lag = `${plural(mirror.sum.lag_records, "record")} and ${duration(mirror.sum.lag_ms)}`;
-  return `A copy from the cluster ${mirror.source_cluster_id}, ${lag} behind. It refuses producers until it is promoted.`;
+  const { lag_records: records, lag_ms: ms, unreported_partitions: unreported } = mirror.sum;
+  const lag = unreported > 0 ? "whose lag is not known" : `${plural(records, "record")} and ${duration(ms)} behind`;
+  return `A copy from the cluster ${mirror.source_cluster_id}, ${lag}. It refuses producers until it is promoted.`;
 }
 
 export function mirrorTab(name) {

@@ -124,7 +124,8 @@ const RpcRule kRules[] = {
   {"Queue/DeleteQueue", kChange, {Group(kDelete, "queue")}, {}, {"group", "queue"}},
 
   {"Mirror/Follow", kNotOffered,
-      {NewTopic("topic"), Topic(kAlter, "topic"), Topic(kAlterConfigs, "topic")}, {},
+      {NewTopic("topic"), Topic(kAlter, "topic"), Topic(kAlterConfigs, "topic"),
+       Topic(kWrite, "topic")}, {},
       {"topic", "topic", /*routine=*/true}},
   {"Mirror/Import", kNotOffered, {Topic(kAlter, "partitions.topic"), Topic(kWrite, "partitions.topic")}},
   {"Mirror/DescribeMirrors", kOffered, {}, {Topics("topics.name"), Topics("partitions.topic")}},

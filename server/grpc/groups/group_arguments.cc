@@ -72,6 +72,7 @@ Result<std::vector<OffsetToCommit>> OffsetsFrom(
     TRY_ASSIGN(const Uuid topic_id, TopicIdFrom(offset.topic_id()));
     out.push_back({.where = {offset.topic(), offset.partition()},
                    .offset = offset.offset(),
+                   .leader_epoch = offset.is_mirrored() ? kMirroredOffsetEpoch : -1,
                    .metadata = offset.metadata(),
                    .topic_id = topic_id});
   }

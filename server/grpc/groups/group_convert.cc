@@ -38,6 +38,7 @@ void ToProto(const CommittedOffset& offset, v1::GroupOffset* out) {
   out->set_partition(offset.where.partition);
   out->set_offset(offset.offset);
   out->set_metadata(offset.metadata);
+  out->set_is_mirrored(offset.leader_epoch == kMirroredOffsetEpoch);
   if (!offset.topic_id.IsZero()) out->set_topic_id(offset.topic_id.ToString());
 }
 

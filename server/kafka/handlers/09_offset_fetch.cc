@@ -3,6 +3,7 @@
 // offset that an open transaction may yet replace is UNSTABLE_OFFSET_COMMIT. The member that
 // version 9 names is not looked at: classic groups give their offsets to anybody.
 #include <memory>
+#include <algorithm>
 
 #include "base/latch.h"
 #include "server/kafka/handlers/group_codes.h"
@@ -47,7 +48,7 @@ void AddOffset(const CommittedOffset& offset, bool require_stable,
   }
   topics->back().partitions.push_back({.index = offset.where.partition,
                                        .committed_offset = offset.offset,
-                                       .committed_leader_epoch = offset.leader_epoch,
+                                       .committed_leader_epoch = std::max(offset.leader_epoch, -1),
                                        .metadata = offset.metadata});
 }
 

@@ -124,7 +124,7 @@ Positions PositionAt(int64_t offset) {
   return positions;
 }
 
-TEST(PositionWriter, LowersOnlyWhatItHasWrittenAndKeepsIdleGroupsAlive) {
+TEST(PositionWriter, LowersOnlyWhatAMirrorHasWrittenAndKeepsIdleGroupsAlive) {
   PositionWriter writer;
   EXPECT_EQ(writer.Plan(PositionAt(10), PositionAt(50), true), Positions());
   EXPECT_EQ(writer.Plan(PositionAt(10), {}, false), PositionAt(10));
@@ -133,6 +133,9 @@ TEST(PositionWriter, LowersOnlyWhatItHasWrittenAndKeepsIdleGroupsAlive) {
   EXPECT_EQ(writer.Plan(PositionAt(10), PositionAt(10), /*renews=*/true), PositionAt(10));
   EXPECT_EQ(writer.Plan(PositionAt(5), PositionAt(10), false), PositionAt(5));
   EXPECT_EQ(writer.Plan(PositionAt(5), PositionAt(11), false), Positions());
+  Positions of_another_process = PositionAt(50);
+  of_another_process.begin()->second.is_mirrored = true;
+  EXPECT_EQ(writer.Plan(PositionAt(10), of_another_process, false), PositionAt(10));
 }
 
 }  // namespace

@@ -63,7 +63,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Queue/ListDeadRecords": ("read:@q read:t", {**Q, **T}),
     "Queue/ResolveDeadRecords": ("read:@q read:t", {**Q, "places": T}),
     "Queue/DeleteQueue": ("delete:@q", Q),
-    "Mirror/Follow": ("create:t alter:t alter_configs:t", {**T, "validate_only": True}),
+    "Mirror/Follow": ("create:t alter:t alter_configs:t write:t", {**T, "validate_only": True}),
     "Mirror/Import": ("alter:t write:t", {"partitions": [T]}),
     "Mirror/DescribeMirrors": ("", {}),
     "Mirror/Promote": ("alter:t", T),
