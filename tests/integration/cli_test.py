@@ -10,6 +10,7 @@ from tests.backup.cli_test import BackupCommandsTest
 from tests.integration.cli_cluster_wide import ClusterWideCommandsTest
 from tests.integration.cli_harness import PRINTED, SHAPES
 from tests.integration.cli_login import LoginCommandsTest
+from tests.integration.cli_mirror import MirrorCommandsTest
 from tests.integration.cli_one_node import OneNodeTest
 from tests.integration.cli_queues import QueueCommandsTest
 from tests.integration.cli_three_nodes import ThreeNodesTest
@@ -27,7 +28,7 @@ class EveryCommandTest(unittest.TestCase):
 def load_tests(loader, _, __):
     suite = unittest.TestSuite()
     for case in (OneNodeTest, ThreeNodesTest, TransactionCommandsTest, ClusterWideCommandsTest, QueueCommandsTest,
-                 LoginCommandsTest, BackupCommandsTest, EveryCommandTest):
+                 LoginCommandsTest, BackupCommandsTest, MirrorCommandsTest, EveryCommandTest):
         suite.addTests(loader.loadTestsFromTestCase(case))
     return suite
 

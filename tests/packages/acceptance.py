@@ -157,6 +157,20 @@ class UnitTest(unittest.TestCase):
         self.assertRegex(self.journal("info"), r"(?m)^node is ready")
         self.assertNotIn("node is ready", self.journal("notice"))
 
+    def test_the_mirror_has_a_unit(self) -> None:
+        self.start_with("")
+        self.await_unit("StatusText", "ready")
+        ports = " ".join(f"--set={name}.listen=127.0.0.1:{port}"
+                         for name, port in {"peer": 16092, "grpc": 17092, "http": 18092, "kafka": 19092}.items())
+        self.machine.sh(f"systemd-run --unit source -p Type=notify jangada-server --set=data_dir=/srv/source {ports}\n"
+                        "jangada -b 127.0.0.1:17092 produce mirrored --create --value copied\n"
+                        "echo bootstrap.servers=127.0.0.1:19092 >primary.properties\n"
+                        "install -o root -g jangada -m 640 primary.properties /etc/jangada/source.properties\n"
+                        "systemctl start jangada-mirror")
+        self.addCleanup(self.machine.sh, "systemctl stop jangada-mirror source; rm -r /srv/source")
+        wait_until(lambda: self.machine.sh("jangada consume mirrored || true") == "copied\n", 60, "the copy", 0.5)
+        self.assertEqual(self.machine.sh("systemd-analyze verify jangada-mirror.service 2>&1"), "")
+
     def test_a_wrong_configuration_is_not_tried_again(self) -> None:
         self.start_with("shard: 1")
         self.await_unit("ActiveState", "failed")
