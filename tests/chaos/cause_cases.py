@@ -204,7 +204,8 @@ def reset(lab: Lab) -> None:
 CONTROLLER = (0,)  # in place of the node that led the controller before the fault
 
 CASES = [
-    Case("kill", kill_with_many_partitions, "node_down", (3,), "1,022 partitions become unavailable if one more node fails"),
+    Case("kill", kill_with_many_partitions, "node_down", (3,),
+         "1,022 partitions become unavailable if one more node fails"),
     Case("pause", lambda lab: lab.signal(2, signal.SIGSTOP), "node_silent", (2,), "node 2 has not answered since"),
     Case("partition", lambda lab: lab.network.block(Network.between([1], [2, 3])), "node_cut_off", (1,), "cut off"),
     Case("tcp", reset, "connections_unstable", ALL, "nodes 1-2 and 2-3 have kept breaking", reset, seconds=30),

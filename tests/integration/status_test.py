@@ -113,7 +113,7 @@ if RELEASED:
             level = feature_level(self.cluster)  # a new cluster raises it before its first topic
             self.await_status(None, '3 of 3 nodes up, 6 partitions"')
             self.cluster.kill(3)
-            down = self.await_status("node_down", "6 partitions become unavailable if one more node fails")
+            down = self.await_status("node_down", ": 6 partitions ")  # releases word the rest differently
             self.assertRegex(down["what"], r"^node 3 (is|has been) down")
             self.assertEqual(down["since"] is None, level == 1, "nodes of feature level 1 report no time")
             self.cluster.start(3)

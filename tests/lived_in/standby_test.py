@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-
 import unittest
 
 from tests.fixture.closed_cluster import Identity

@@ -46,6 +46,7 @@ const std::map<std::string, int>& FirstFields() {
       {"RestoreCluster", 1}, {"Queue", 5},
       {"AlterQueue", 8},     {"Backup", 7},
       {"ChangeBackup", 4},   {"Requester", 6},
+      {"Mirror", 4},         {"SetMirror", 3},
   };
   return numbers;
 }

@@ -15,6 +15,7 @@ std::vector<record::Body> EveryKind() {
   record::CreateTopic create = MakeTopic("orders", {Nodes({1, 2}), Nodes({2, 3})});
   create.configs = {{"retention.ms", "1000"}, {"retention.bytes", ""}};
   create.kind = TopicKind::kGroups;
+  create.mirror = {.generation = 3, .source = {"kafka", MakeUuid(14)}, .first_term = 100'057};
   NodeInfo node = MakeNode(3, "rack-a");
   node.removing = true;
   node.kafka = {"h", 65535};
@@ -63,7 +64,8 @@ std::vector<record::Body> EveryKind() {
           {BackupChange::Kind::kRestore,
            {MakeUuid(12), 2, 1, true, 4, 3, RestoreState{1, 9, 8, 7, 20, 100, true, true, true}},
            "image",
-           "key"}}};
+           "key"}},
+      record::SetMirror{"orders", MakeUuid(13), create.mirror}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

@@ -39,7 +39,8 @@ TEST(Requests, EveryKindSurvivesItsBytesAndMutilatedOnesAreRefused) {
       request::AlterQuotas{{}, {{.entity = {.user = ""}, .produce = 5}}},
       request::StartCompaction{{}, "t"},
       request::AlterQueue{{}, {.name = "q", .topics = {"t"}, .configs = alter.changes}},
-      request::ChangeBackup{{}, {.state = {.restore = RestoreState{.until_ms = 5}}, .image = "i"}}};
+      request::ChangeBackup{{}, {.state = {.restore = RestoreState{.until_ms = 5}}, .image = "i"}},
+      request::ChangeMirror{{}, {.topic = "t", .source = {"kafka", MakeUuid(3)}, .partitions = 2}}};
   ASSERT_EQ(requests.size(), std::variant_size_v<request::Request>);
   for (size_t i = 0; i < requests.size(); ++i) {
     ASSERT_EQ(requests[i].index(), i);

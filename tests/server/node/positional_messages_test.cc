@@ -167,7 +167,11 @@ TEST(PositionalMessages, RequestsToTheControllerRoundTrip) {
   EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKindsBeforeBackups>()),
             0x01742f29U)
       << kFrozen;
-  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKinds>()), 0x4e4da7abU) << kFrozen;
+  constexpr size_t kKindsBeforeMirrors = 23;
+  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKindsBeforeMirrors>()),
+            0x4e4da7abU)
+      << kFrozen;
+  EXPECT_EQ(ExpectRoundTripsOfRequests(std::make_index_sequence<kKinds>()), 0xf67fd5d1U) << kFrozen;
   EXPECT_EQ(ExpectRoundTrips<request::Answer>(), 0x7eadb692U) << kFrozen;
 }
 
