@@ -99,9 +99,9 @@ void CopyLane::Resume(const Taken& taken) {
   const std::vector<Result<int64_t>> starts = source_.ListOffsets(places, Bound::kStart);
   const std::vector<Result<int64_t>> ends = source_.ListOffsets(places, Bound::kEnd);
   const auto ends_of = [&](size_t i) -> Result<PartitionCopy::Ends> {
-    TRY(copies[i]);
-    TRY(starts[i]);
-    TRY(ends[i]);
+    if (!copies[i].ok()) return copies[i].error();
+    if (!starts[i].ok()) return starts[i].error();
+    if (!ends[i].ok()) return ends[i].error();
     if (parts_.stop.requested()) return Error{ErrorCode::kShuttingDown, "stopped"};
     TRY_ASSIGN(std::optional<Record> last, LastRecordOf(places[i].where, copies[i]->state()));
     return PartitionCopy::Ends{copies[i]->state(), std::move(last), *starts[i], *ends[i]};

@@ -58,7 +58,7 @@ void WriteMirrorSum(const MirrorSum& sum, v1::MirrorSum* out) {
 
 void AddMirrors(std::vector<MirrorSum> sums, v1::NodeReport& report) {
   constexpr size_t kMostReportedMirrors = 100;
-  std::ranges::stable_sort(sums, std::greater(), [](const MirrorSum& sum) {
+  std::ranges::sort(sums, std::greater(), [](const MirrorSum& sum) {
     return std::tuple(sum.stopped_partitions > 0, sum.unverified_partitions > 0,
                       sum.skipped_offsets > 0, sum.silent_partitions > 0, sum.lag_ms);
   });

@@ -142,7 +142,7 @@ class Promotion {
     for (const auto& [name, topic] : view_.cluster.topics) names.push_back(name);
     TRY_ASSIGN(const auto settings, source_.SettingsOf(names));
     for (const std::string& name : names) {
-      TRY(settings.at(name));
+      if (!settings.at(name).ok()) return settings.at(name).error();
       TRY(setup_.target.Follow(mirror::FollowRequestOf(view_.cluster, name, *settings.at(name))));
     }
     return {};
@@ -169,7 +169,7 @@ class Promotion {
         mirror::PositionWriter().Plan(group.positions, here, /*renews=*/!group.is_queue);
     const Status written = planned.empty() ? Status() : setup_.target.SetPositions(group, planned);
     const bool has_moved = !written.ok() && written.error().code == ErrorCode::kFailedPrecondition;
-    if (!has_moved) TRY(written);
+    if (!written.ok() && !has_moved) return written.error();
     ++done_.groups;
     for (const auto& [where, position] : group.positions) {
       const int64_t offset =

@@ -31,7 +31,7 @@ struct MirrorPlan {
 Status PlanTopic(const MirrorSetup& setup, const mirror::SourceCluster& cluster,
                  const std::string& name, const Result<mirror::Settings>& settings,
                  MirrorPlan& plan) {
-  TRY(settings);
+  if (!settings.ok()) return settings.error();
   v1::FollowRequest request = mirror::FollowRequestOf(cluster, name, *settings);
   request.set_validate_only(true);
   TRY_ASSIGN(const v1::FollowResponse response, setup.target.Follow(request));

@@ -3,6 +3,8 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <string_view>
+#include <tuple>
 
 #include "base/invalid.h"
 #include "client/cli/mirror/cut_over.h"
@@ -28,7 +30,9 @@ std::vector<std::string> AgesOfCopies(const v1::DescribeMirrorsResponse& mirrors
   std::vector<v1::MirrorPartition> copies(mirrors.partitions().begin(), mirrors.partitions().end());
   std::erase_if(copies,
                 [&unanswered](const auto& one) { return !unanswered.contains(one.topic()); });
-  std::ranges::stable_sort(copies, std::greater(), &v1::MirrorPartition::lag_ms);
+  std::ranges::sort(copies, {}, [](const v1::MirrorPartition& one) {
+    return std::tuple(-one.lag_ms(), std::string_view(one.topic()), one.partition());
+  });
   std::vector<std::string> lines;
   for (const v1::MirrorPartition& one : copies) {
     --unanswered[one.topic()];

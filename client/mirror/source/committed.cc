@@ -36,7 +36,7 @@ class Aborts {
 /// Empty: there is none. `bytes` may be cut short, but hold the magic byte.
 std::string ObstacleIn(std::string_view bytes, int64_t size) {
   constexpr int64_t kGreatestOffset = int64_t{1} << 62;
-  const auto offset = LoadBig<int64_t>(bytes.data());
+  const auto offset = LoadBig<int64_t>(&bytes.front());
   if (bytes[storage::kMagicAt] != storage::kMagicV2) {
     return "offset " + std::to_string(offset) + " has the message format " +
            std::to_string(static_cast<int>(bytes[storage::kMagicAt])) + " of Kafka before 0.11";

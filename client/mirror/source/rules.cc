@@ -27,7 +27,7 @@ constexpr auto kOperationNames = std::to_array<std::string_view>(
 std::string NameIn(const auto& names, int8_t number) {
   return number < 0 || number >= std::ssize(names)
              ? ""
-             : std::string(names[static_cast<size_t>(number)]);
+             : std::string(names[static_cast<uint8_t>(number)]);
 }
 
 std::string ForShell(const std::string& word) {
@@ -101,7 +101,8 @@ void AddAclCommands(Source& source, SourceRules& rules) {
           operation == "write") {
         rules.warnings.push_back(
             "this ACL looks like the cut-over's, and would stop the mirror and all producers "
-            "here: " + command);
+            "here: " +
+            command);
       } else {
         rules.commands.push_back(command);
       }
@@ -112,8 +113,10 @@ void AddAclCommands(Source& source, SourceRules& rules) {
 void AddQuotaCommands(Source& source, SourceRules& rules) {
   constexpr double kGreatestRate = 1e18;
   const auto response = source.AnyBroker().Call(kafka::DescribeClientQuotasRequest(), {0, 1});
-  if (!IsReadable(response, "quotas", rules) || !response->entries) return;
-  for (const auto& entry : *response->entries) {
+  if (!IsReadable(response, "quotas", rules)) return;
+  const auto& entries = response->entries;
+  if (!entries) return;
+  for (const auto& entry : *entries) {
     std::string whom;
     std::string rates;
     for (const auto& entity : entry.entity) {

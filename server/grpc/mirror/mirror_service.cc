@@ -129,8 +129,11 @@ void ImportAll(UnaryCall* call, const v1::ImportRequest* request, size_t bytes,
     v1::ImportResponse::Partition& line = *response->mutable_partitions(place);
     const TopicPartition where{request->partitions(place).topic(),
                                request->partitions(place).partition()};
-    if (result.ok()) line = *std::move(result);
-    if (!result.ok()) *line.mutable_error() = DetailOf(result.error(), &where, call->broker());
+    if (result.ok()) {
+      line = *std::move(result);
+    } else {
+      *line.mutable_error() = DetailOf(result.error(), &where, call->broker());
+    }
     latch->Done();
   };
   const MirrorLeaders leaders(call->forwarding(), call->scope());
