@@ -48,8 +48,8 @@ class Promotion {
       : context_(context), options_(options), setup_(setup) {}
 
   Result<CutOver> Run(const CutOverTimes& times) {
-    TRY(CheckSeesGroups());
     TRY(AwaitQuiet(times));
+    TRY(CheckSeesGroups());
     TRY(CompareLastRecords());
     TRY(CopySettings());
     for (mirror::SourceGroup group : view_.groups.groups) {
