@@ -183,8 +183,8 @@ class CopyTest(MirrorCase):
         with jangada.Client(self.source.addresses(), timeout=PATIENCE) as client:
             self.fill(8, client=client, text="other")
         with self.mirror() as mirror:
-            self.assertIn("diverged at offset 14: the source has another record there", mirror.await_stop(self.name))
-            self.assertIn("diverged at offset 0: the source ends there", mirror.await_stop(self.name, 1))
+            self.assertIn("offset 14 or earlier: the source has another record there", mirror.await_stop(self.name))
+            self.assertIn("offset 0 or earlier: the source ends there", mirror.await_stop(self.name, 1))
             self.assertIn(f"{self.name}/", causes(self.target)["mirror_stopped"]["text"])
             self.assertEqual(self.target.metric("jangada_mirror_stopped_partitions"), 2)
             self.assertIn("at offset 10: the records differ", self.refusal(mirror.command("verify")))

@@ -198,7 +198,7 @@ class CutOverTest(MirrorCase):
     def test_promote_says_how_many_finished_jobs_a_queue_repeats(self):
         self.there.create_topic(self.name)
         self.fill(5)
-        with jangada.Worker(self.there, self.name, self.name) as worker:
+        with jangada.Worker(self.there, self.name, self.name, max_in_flight=5) as worker:
             jobs = [worker.poll(PATIENCE) for _ in range(5)]
             for job in jobs[1:]:
                 job.ack().result(PATIENCE)
@@ -230,7 +230,9 @@ class CutOverTest(MirrorCase):
         said = self.refusal(mirror("SCRAM-SHA-512", f"{password}x").command("run"))
         self.assertIn("refused the login", said)
         self.assertNotIn(password, said)
-        self.assertIn("cannot see all groups", self.refusal(mirror("PLAIN", password).command("promote")))
+        with mirror("PLAIN", password) as blind:
+            blind.await_ends({(self.name, 0): 1})
+            self.assertIn("cannot see all groups", self.refusal(blind.command("promote", "--quiet", "0s")))
 
         source.run("acl", "deny", "User:*", "--topic", self.name, "--operation", "write")
         source.allow(user, "--cluster", "--operation", "describe,describe-configs")
