@@ -47,7 +47,7 @@ def kafka_load(action: str, bootstrap: str, topic: str, *options: object) -> Non
 
 def copied_records(target: Cluster, topic: str) -> int:
     described = json.loads(target.run("topic", "describe", topic, "-o", "json", check=False) or "{}")
-    return sum(one["end_offset"] or 0 for one in described.get("partitions", []))
+    return sum(one["end"] or 0 for one in described.get("partitions", []))
 
 
 def start_mirror_maker(jars: pathlib.Path, source: str, target: Cluster, load: Load) -> subprocess.Popen[bytes]:
