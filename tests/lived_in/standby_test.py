@@ -28,6 +28,14 @@ def offsets_of_groups(cluster):
 
 
 class StandbyTest(ProcedureCase):
+    def cut_over(self, mirror, source):
+        """A compacted copy that was behind for long must be verified once it has caught up."""
+        with source.python() as client:
+            mirror.await_ends({(topic, partition): end for topic in self.cluster.history.topics
+                               for partition, end in client.end_offsets(topic).items()})
+        self.assertTrue(mirror.json("verify")["equal"])
+        mirror.promote()
+
     def test_there_and_back(self):
         home = self.cluster
         standby = self.enterContext(Cluster(settings=SETTINGS))
@@ -40,7 +48,7 @@ class StandbyTest(ProcedureCase):
                 standby.restart(2)
                 stopped.enter_context(home.at_rest())
                 home.do("mirror", "demote", "--topics", TOPICS)
-                mirror.promote()
+                self.cut_over(mirror, home.connection())
                 self.assertEqual(offsets_of_groups(standby), offsets_of_groups(home))
             for stored in (read_with_python(away, home.history.topics), read_with_kafka(away, home.history.topics)):
                 expect_no_findings(compare(home.history, stored), "the standby")
@@ -51,8 +59,7 @@ class StandbyTest(ProcedureCase):
                         producer.send(ORDERS, 0, b"%d" % number, b"written at the standby")
                     producer.flush()
                 standby.run("mirror", "demote", "--topics", TOPICS, "--yes")
-                self.assertTrue(back.json("verify")["equal"])
-                back.promote()
+                self.cut_over(back, away)
             home.do("mirror", "demote", "--topics", DEMOTED)
 
 

@@ -135,7 +135,8 @@ TEST(Mirror, ThinnedBatchesFillAReplicaAndAreCompactedFurther) {
   };
   EXPECT_EQ(count_batches(3), 3);  // the two, and the hole between them
   cluster.Compact();
-  cluster.ExpectAllServe({"3 b=1", "11 a=2", "12 c=1"});
+  cluster.Import(13, {cluster.At(13, {"x=0", "d=1"}, {1})}, 15);
+  cluster.ExpectAllServe({"3 b=1", "11 a=2", "12 c=1", "14 d=1"});
 }
 
 TEST(Mirror, TheStartFollowsAnIdleSourceAndOutlivesItsLeader) {
