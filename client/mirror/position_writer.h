@@ -1,6 +1,6 @@
 // Which positions of a source's group are written here. A group that has moved here is ahead of the
-// source, and must not be set back: so a position is lowered only if a mirror wrote it. Of a queue, the
-// node does not say that, and this process knows only what it wrote itself. Pure.
+// source, and must not be set back: so a position is lowered only if a mirror wrote it. Of a queue,
+// the node does not say that, and this process knows only what it wrote itself. Pure.
 #pragma once
 
 #include "client/mirror/source/groups.h"

@@ -67,14 +67,16 @@ Result<FollowStep> NextFollowStep(const TopicInfo* topic, const MirrorChange& fo
     return Error{ErrorCode::kFailedPrecondition,
                  name +
                      " mirrors another topic of that name: the source was created again, or is "
-                     "another cluster; promote the copy with --source-lost, or delete it to have it copied again"};
+                     "another cluster; promote the copy with --source-lost, or delete it to have "
+                     "it copied again"};
   }
   const auto partitions = static_cast<int32_t>(topic->partitions.size());
   if (partitions > follow.partitions) {
     return Error{ErrorCode::kFailedPrecondition,
                  name + " has " + std::to_string(partitions) + " partitions here and " +
                      std::to_string(follow.partitions) +
-                     " at the source; promote the copy with --source-lost, or delete it to have it copied again"};
+                     " at the source; promote the copy with --source-lost, or delete it to have it "
+                     "copied again"};
   }
   if (state.source != follow.source) return FollowStep::kSetSource;
   if (partitions < follow.partitions) return FollowStep::kAddPartitions;

@@ -31,12 +31,13 @@ json::Json MirrorsAsJson(const v1::DescribeMirrorsResponse& mirrors) {
   json::Json topics = json::Json::array();
   json::Json partitions = json::Json::array();
   for (const mirror::MirroredTopic& topic : mirrors.topics()) {
-    topics.push_back({{"topic", topic.name()},
-                      {"state", MirrorStateOf(topic)},
-                      {"partitions", topic.partitions()},
-                      {"source_cluster_id", json::TextOrNull(topic.source_cluster_id())},
-                      {"lag_records", json::OrNull(KnowsLag(topic) ? topic.sum().lag_records() : -1)},
-                      {"lag_ms", json::OrNull(KnowsLag(topic) ? topic.sum().lag_ms() : -1)}});
+    topics.push_back(
+        {{"topic", topic.name()},
+         {"state", MirrorStateOf(topic)},
+         {"partitions", topic.partitions()},
+         {"source_cluster_id", json::TextOrNull(topic.source_cluster_id())},
+         {"lag_records", json::OrNull(KnowsLag(topic) ? topic.sum().lag_records() : -1)},
+         {"lag_ms", json::OrNull(KnowsLag(topic) ? topic.sum().lag_ms() : -1)}});
   }
   for (const v1::MirrorPartition& one : mirrors.partitions()) {
     partitions.push_back({{"topic", one.topic()},
@@ -121,7 +122,8 @@ Command MirrorStatusRow() {
       .name = "status",
       .about = "Show how far the mirrors are behind their source, in records and in time",
       .more =
-          "A topic is mirroring, waiting (for the first report to a new leader), stopped (a line below says why), silent (no process has reported "
+          "A topic is mirroring, waiting (for the first report to a new leader), stopped (a line "
+          "below says why), silent (no process has reported "
           "for 45 s), unverified, unavailable (a partition has no leader), demoted or promoted.",
       .options = {TopicsOption(options.get())},
       .examples = {{"All mirrors", "jangada mirror status"}},

@@ -41,7 +41,8 @@ Result<Positions> ReadStartOffsets(SourceConnection& coordinator, const std::str
     for (const auto& topic : answered.topics) {
       for (const auto& partition : topic.partitions) {
         TRY(CheckCode(partition.error_code));
-        positions[{topic.name, partition.index}] = {.offset = partition.start_offset, .unfinished = partition.lag};
+        positions[{topic.name, partition.index}] = {.offset = partition.start_offset,
+                                                    .unfinished = partition.lag};
       }
     }
   }

@@ -80,9 +80,10 @@ Result<KeyStore> ReadPkcs12(std::string_view bytes, const std::string& name,
   X509* own = nullptr;
   STACK_OF(X509)* others = nullptr;
   if (file == nullptr || PKCS12_parse(file.get(), password.c_str(), &key, &own, &others) != 1) {
-    return Invalid(name +
-                   " cannot be opened as PKCS #12; check its password. If it has the old ciphers of " 
- "Java 8, convert it to PEM with `openssl pkcs12 -legacy`");
+    return Invalid(
+        name +
+        " cannot be opened as PKCS #12; check its password. If it has the old ciphers of "
+        "Java 8, convert it to PEM with `openssl pkcs12 -legacy`");
   }
   KeyStore store;
   if (key != nullptr) store.key.reset(key, EVP_PKEY_free);

@@ -2,8 +2,8 @@
 // of a topic that is gone, is -1. Version 8 on asks for many groups. With `require_stable` an
 // offset that an open transaction may yet replace is UNSTABLE_OFFSET_COMMIT. The member that
 // version 9 names is not looked at: classic groups give their offsets to anybody.
-#include <memory>
 #include <algorithm>
+#include <memory>
 
 #include "base/latch.h"
 #include "server/kafka/handlers/group_codes.h"

@@ -11,7 +11,8 @@ from tests.fixture.local_cluster import wait_until
 from tests.server.console.console_client import Client as Console
 from tests.server.grpc.raw_client import METHODS, RawClient
 
-SMALL = ["groups.partitions=1", "transactions.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0"]
+SMALL = ["groups.partitions=1", "transactions.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0",
+         "trash.min_free_bytes=0"]  # the trash must not depend on how full the disk is
 RECORDS = [{"value": "aGk="}]
 DENIED = "PERMISSION_DENIED"
 # The rights that each RPC needs, all of them, and a request that changes nothing. Topics t and u do not exist.
