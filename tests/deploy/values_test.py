@@ -163,8 +163,9 @@ class ValuesTest(unittest.TestCase):
         def rules(objects: Objects) -> list[tuple[object, list[int]]]:
             return [(rule.get("from"), [one["port"] for one in rule.get("ports", [])])
                     for rule in objects["NetworkPolicy", "jangada"]["spec"]["ingress"]]
-        self.assertEqual(rules(objects), [(nodes, []), (job, [7092]), (APPLICATIONS, [7092, 9092]), (scrapers, [8092]),
-                                          (outside, [7092, 9094])])
+        mirror = [{"podSelector": objects["Deployment", "jangada-mirror"]["spec"]["selector"]}]
+        self.assertEqual(rules(objects), [(nodes, []), (job, [7092]), (mirror, [7092]), (APPLICATIONS, [7092, 9092]),
+                                          (scrapers, [8092]), (outside, [7092, 9094])])
         self.assertEqual(rules(render({**OPEN, "networkPolicy": {"enabled": True}})),
                          [(nodes, []), (None, [7092, 9092]), (None, [8092])])
 
