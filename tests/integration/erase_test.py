@@ -1,5 +1,6 @@
 """Deleted means gone: after `jangada node erase` no file of any node holds a deleted record."""
 
+import json
 import re
 import subprocess
 import unittest
@@ -64,6 +65,19 @@ class EraseTest(DamageCase):
         for codec in codecs:
             self.assertTrue(self.run_kcat("-C", "-t", codec, "-e", "-q", "-X", "check.crcs=true").encode()
                             == b"".join(data.splitlines(keepends=True)[33:]), codec)
+
+    def test_the_values_of_a_deleted_key_leave_all_files(self) -> None:
+        def produce(key: str, value: str | None) -> None:
+            self.do("produce", "customers", "--json", data=json.dumps({"key": key, "value": value}).encode())
+
+        self.do("topic", "create", "customers", "--partitions", "1", "--set", "cleanup.policy=compact")
+        for number, key in enumerate(["17", "18", "18", "19"]):
+            produce(key, f"address-{number:08}-")
+        self.assertEqual(self.found("address"), {0, 1, 2, 3})
+        produce("18", None)
+        self.do("topic", "compact", "customers", "--wait")
+        self.do("node", "erase")
+        self.assertEqual(self.found("address"), {0, 3})
 
     def test_a_node_that_is_down_is_named(self) -> None:
         self.cluster.stop(3)
