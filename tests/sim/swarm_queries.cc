@@ -28,8 +28,13 @@ std::vector<TopicPlan> Swarm::AllTopics() const {
   all.insert(all.end(), compaction.topics.begin(), compaction.topics.end());
   all.insert(all.end(), queues.topics.begin(), queues.topics.end());
   all.insert(all.end(), bucket.chain.begin(), bucket.chain.end());
-  if (mirrors) all.push_back({.name = kMirrorTopic, .configs = {}});
-  if (mirrors) all.push_back({.name = kRaceTopic, .configs = {}});
+  if (mirrors) {
+    for (const char* name : {kMirrorTopic, kRaceTopic}) {
+      // A node's clock may be hours behind the writers'.
+      all.push_back({.name = name,
+                     .configs = {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}});
+    }
+  }
   if (theme == Theme::kScenes) all.push_back({.name = kIdleTopic, .configs = {}});
   return all;
 }
