@@ -44,7 +44,7 @@ class LocalBroker final : public Broker {
   void SetAwaitsRestore(bool awaits) { awaits_restore_ = awaits; }
   bool AwaitsRestore() const override { return awaits_restore_; }
   HandoverWait& handovers() { return handovers_; }
-  void AwaitHandovers(Callback<> done) override { handovers_.Await(std::move(done)); }
+  void AwaitHandovers(Callback<> done) override { handovers_.Await(metadata(), std::move(done)); }
 
   void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) override;
   void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) override;

@@ -2,6 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <memory>
+#include <string>
+#include <utility>
+
 #include "tests/server/controller/fakes.h"
 
 namespace jangada::server {
@@ -22,7 +26,15 @@ class HandoverWaitTest : public ::testing::Test {
     wait_.OnStatus(status);
   }
   void Ask() {
-    wait_.Await([this] { ++answers_; });
+    wait_.Await(std::make_shared<ClusterMetadata>(metadata_), [this] { ++answers_; });
+  }
+  GroupId CreateTopic(const std::string& name) {
+    auto topic = std::make_shared<TopicInfo>();
+    topic->name = name;
+    const GroupId group(metadata_.next_group++);
+    topic->partitions.emplace_back().group = group;
+    metadata_.PutTopic(std::move(topic));
+    return group;
   }
   int AnswersAfter(int64_t us) {
     executor_.RunFor(us);
@@ -30,6 +42,7 @@ class HandoverWaitTest : public ::testing::Test {
   }
 
   FakeExecutor executor_;
+  ClusterMetadata metadata_;
   PartitionLeaders leaders_;
   HandoverWait wait_{executor_, leaders_};
   int answers_ = 0;
@@ -67,10 +80,31 @@ TEST_F(HandoverWaitTest, AGroupThatStaysHoldsAnswersOnceForEachDrain) {
   EXPECT_EQ(AnswersAfter(kMomentUs), 2);
 }
 
+TEST_F(HandoverWaitTest, AnswersWaitUntilANewGroupHasItsFirstLeader) {
+  const GroupId group = CreateTopic("orders");
+  Ask();
+  EXPECT_EQ(AnswersAfter(kMomentUs), 0);
+  leaders_.Learn(LeaderHint{group, NodeId(3), 1});
+  EXPECT_EQ(AnswersAfter(kMomentUs), 1);
+  Ask();
+  EXPECT_EQ(answers_, 2);
+}
+
+TEST_F(HandoverWaitTest, ANewGroupWithoutALeaderHoldsAnswersOnce) {
+  CreateTopic("leaderless");
+  Ask();
+  EXPECT_EQ(AnswersAfter(HandoverWait::kLongestUs - kMomentUs), 0);
+  EXPECT_EQ(AnswersAfter(2 * kMomentUs), 1);
+  leaders_.Learn(LeaderHint{CreateTopic("orders"), NodeId(3), 1});
+  Ask();
+  EXPECT_EQ(AnswersAfter(0), 2);
+}
+
 TEST_F(HandoverWaitTest, AReleaseAnswersAlsoWhatWasOnItsWay) {
   Tell(/*draining=*/true);
   Ask();
   executor_.Run();
+  CreateTopic("orders");
   Ask();
   wait_.Release();
   EXPECT_EQ(AnswersAfter(0), 2);
