@@ -51,7 +51,10 @@ TEST_F(ConsumerGroupTest, ACoordinatorThatCannotCommitAReleaseGivesNothingAway) 
   const int leader = cluster_.AwaitLeader();
   cluster_.Isolate(leader);
   cluster_.at(leader).Reconcile(
-      {.group = "g", .member_id = "first", .epoch = first_.says.epoch, .owned = {{}}},
+      {.group = "g",
+       .member_id = "first",
+       .epoch = first_.says.epoch,
+       .owned = std::vector<PartitionsOfTopic>()},
       [](const ConsumerAnswer& answer) { EXPECT_NE(answer.error, kNone); });
   EXPECT_NE(Beat(second_), kNone);
   EXPECT_THAT(second_.owned, IsEmpty());
@@ -78,8 +81,10 @@ TEST_F(ConsumerGroupTest, NothingIsTakenFromAMemberThatMayStillBeTakingItsPartit
   ASSERT_EQ(Beat(first_), kNone);
   cluster_.RunFor(kAssignEveryUs);
   ASSERT_EQ(Beat(second_), kNone);
-  const ConsumerAnswer answer =
-      Ask({.group = "g", .member_id = "first", .epoch = first_.says.epoch, .owned = {{}}});
+  const ConsumerAnswer answer = Ask({.group = "g",
+                                     .member_id = "first",
+                                     .epoch = first_.says.epoch,
+                                     .owned = std::vector<PartitionsOfTopic>()});
   EXPECT_THAT(answer.assignment, ::testing::Optional(::testing::ElementsAre(
                                      ::testing::Field(&PartitionsOfTopic::partitions, SizeIs(4)))));
   Beat(second_);
