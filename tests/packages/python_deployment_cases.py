@@ -34,6 +34,14 @@ def application(environ, start_response):
     return [answer.encode()]
 """
 WRITES_AT_START = "client.produce(TOPIC, 'started', partition=1)\n"
+FLUSHES_AT_START = WRITES_AT_START + """
+import threading
+producer = jangada.Producer(client)
+producer.send(TOPIC, "")
+producer.flush()
+client.topics()
+assert "jangada-producer" not in [thread.name for thread in threading.enumerate()]  # it would wait for a lock
+"""
 READS_AT_START = WRITES_AT_START + "held = client.consume(TOPIC, follow=True)\nnext(held)\n"
 CELERY = """
 import celery, celery.signals
@@ -169,8 +177,12 @@ class DeploymentTest(ClusterCase):
                    "--no-control-socket", *options, "app")
 
     def request(self, _: object = None) -> str:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url, timeout=WAIT) as answer:
-            return str(answer.read().decode())
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url, timeout=WAIT) as answer:
+                return str(answer.read().decode())
+        except OSError as error:
+            logs = "".join(path.read_text(errors="replace") for path in self.folder.glob("*.log"))
+            raise AssertionError(f"the server did not answer; its log ends:\n{logs[-3000:]}") from error
 
     def check_that_both_workers_write_each_record(self) -> None:
         answers: list[str] = []
@@ -184,7 +196,7 @@ class DeploymentTest(ClusterCase):
         self.assertEqual(self.likes(), len(answers))
 
     def test_uwsgi_with_a_client_that_has_written_before_the_fork(self) -> None:
-        self.uwsgi(WRITES_AT_START + "p = jangada.Producer(client)\np.send(TOPIC, '')\np.flush()\nclient.topics()\n")
+        self.uwsgi(FLUSHES_AT_START)
         self.check_that_both_workers_write_each_record()
 
     def test_uwsgi_with_a_busy_client_names_the_options_that_help(self) -> None:

@@ -54,7 +54,8 @@ class Sender:
         self._held = Accumulator(counts, options.batch_bytes, options.buffer_bytes, bool(options.transactional_id))
         self._refusal: JangadaError | None = None  # why no record is taken
         self._is_closed = False
-        self._runs = False
+        self._thread: threading.Thread | None = None
+        self._ends_once_idle = False
         self._identity: Identity | None = None
         self._asks_for_identity = False
         self._trouble: JangadaError | None = None
@@ -133,13 +134,19 @@ class Sender:
             return list(self._held.unreported)
 
     def rest_before_uwsgi_forks(self) -> None:
-        """The stream would stay open for some seconds, and a fork without hooks cannot close it."""
+        """Ends the stream and the thread, which would otherwise stay for some seconds.
+
+        A fork without hooks cannot close the stream. And from Python 3.13 on, the child of such a fork may crash if
+        a thread of the parent was waiting for a lock.
+        """
         if not _fork.is_loading_for_uwsgi():
             return
         with self._lock:
-            if self._held.active or self._stream is None:
+            if self._held.active or (thread := self._thread) is None:
                 return
-            self._drop_stream()
+            self._ends_once_idle = True
+            self._reportable.notify()
+        thread.join(_fork.LEAVE_SECONDS)
         self._process.pause()  # returns once all threads have left gRPC
         self._process.resume()
 
@@ -192,10 +199,9 @@ class Sender:
     # ---- its own thread ----
 
     def _wake(self, queue: PartitionQueue) -> None:
-        if not self._runs:
+        if self._thread is None:
             _fork.at_end_of_child(_warn_of_all)
-            start_thread("producer", self._run)
-            self._runs = True
+            self._thread = start_thread("producer", self._run)
         if self._stream is None:
             self._reportable.notify()
         if queue.ready_at(self._options.linger, may_pipeline=True) < math.inf:
@@ -215,9 +221,9 @@ class Sender:
                 finished, self._held.finished = self._held.finished, []
                 if finished or self._held.active:
                     busy_at = now
-                elif self._is_closed or now - busy_at > IDLE_SECONDS:
+                elif self._is_closed or self._ends_once_idle or now - busy_at > IDLE_SECONDS:
                     self._drop_stream()
-                    self._runs = False
+                    self._thread, self._ends_once_idle = None, False
                     return
                 if not finished:
                     self._reportable.wait(tick_at - now)

@@ -196,5 +196,7 @@ class Deadline:
         return time.monotonic() >= self._at
 
 
-def start_thread(name: str, work: Callable[[], object]) -> None:
-    threading.Thread(target=work, name=f"jangada-{name}", daemon=True).start()
+def start_thread(name: str, work: Callable[[], object]) -> threading.Thread:
+    thread = threading.Thread(target=work, name=f"jangada-{name}", daemon=True)
+    thread.start()
+    return thread
