@@ -254,7 +254,10 @@ void OffsetFinder::ListByTime(int64_t timestamp_ms, Done done) {
                                         done = std::move(done)](
                                            const Result<storage::OffsetAndTime>& found) mutable {
     if (lifetime.has_ended()) return done(PartitionClosed());
-    if (state_.IsRemote(start)) return SeekRemote(start, timestamp_ms, std::move(done));  // trimmed
+    // Meanwhile both the log's start and the local start may have moved.
+    if (const int64_t from = std::max(start, state_.log_start_offset()); state_.IsRemote(from)) {
+      return SeekRemote(from, timestamp_ms, std::move(done));
+    }
     if (!found.ok()) return done(found.error());
     if (found->offset >= 0 && found->offset < state_.local_start_offset()) {
       // It was removed, yet lies on the disk still.
@@ -284,6 +287,9 @@ void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done d
       [this, lifetime = core_.lifetime().watch(), from_offset, timestamp_ms,
        done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
         if (lifetime.has_ended()) return done(PartitionClosed());
+        if (from_offset < state_.log_start_offset()) {  // the read may lack what follows the start
+          return SeekRemote(state_.log_start_offset(), timestamp_ms, std::move(done));
+        }
         if (!read.ok()) return done(read.error());
         if (read->empty()) return done(ListedOffset{});
         const bool trusted =
