@@ -198,6 +198,41 @@ TEST_F(TieredPartition, ASearchByTimeFindsNoDeletedRecordAndTakesFewRequests) {
   }
 }
 
+class LateTieredPartition : public TieredPartition {
+ protected:
+  LateTieredPartition() { configs_["local.retention.ms"] = "5000"; }
+};
+
+TEST_F(LateTieredPartition, ASearchByTimeGoesOnInTheBucketIfBothStartsMoveMeanwhile) {
+  constexpr int64_t kRecords = 3;
+  constexpr int64_t kSlowReadUs = 10 * kSecond;
+  const int64_t first_ms = NowMs();
+  for (int64_t i = 0; i < kRecords; ++i) Write({first_ms + i}, std::string(2'000, 'x'));
+  AwaitOffset(server::kLatestUploadedOffset, kRecords - 1);
+  ASSERT_EQ(OffsetAt(server::kEarliestLocalOffset), 0);
+
+  SimNode& node = cluster_.node(NodeId(1));
+  auto slow = swarm_.disk;
+  slow.min_read_us = slow.max_read_us = kSlowReadUs;
+  node.SetDiskPace(slow);
+  constexpr size_t kSearches = 2;  // one for each reader, since timers wake one of them early
+  std::vector<int64_t> found;
+  for (size_t i = 0; i < kSearches; ++i) {
+    node.broker().ListOffset(where_, first_ms, [&found](const Result<server::ListedOffset>& at) {
+      found.push_back(at.value().offset);
+    });
+  }
+  director_.RunFor(10 * kMs);
+  node.SetDiskPace(swarm_.disk);
+
+  Call<int64_t>(
+      [&](auto&, auto reply) { node.broker().DeleteRecords(where_, 1, std::move(reply)); });
+  AwaitOffset(server::kEarliestLocalOffset, kRecords);
+  ASSERT_LT(found.size(), kSearches) << "no search has waited for the disk";
+  director_.RunFor(kSlowReadUs);
+  EXPECT_EQ(found, std::vector<int64_t>(kSearches, 1));
+}
+
 TEST_F(TieredPartition, ABacklogIsUploadedAtItsPaceAndHoldsUpNoProducer) {
   const auto slowest_write_us = [this] {
     int64_t slowest_us = 0;
