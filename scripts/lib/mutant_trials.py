@@ -29,7 +29,6 @@ MAY_DIE_AT_ONCE = 1 / 3
 SEEDS_OF_A_THEME = 2_000  # more than there is time for
 RUNS_OF_SURVIVORS = 15  # of those whose file says why they may live, or names a unit test: the others need the time
 TURNS_OF_THE_OTHERS = 4  # for the same reason, the others get so many runs for each run of theirs
-OVERTIME = 1.5  # and go on to this multiple of the time, since one that survives fails the run
 
 
 class Outcome:
@@ -169,9 +168,6 @@ class Trial:
     def needs_a_seed(self) -> bool:
         return not self.mutant.survives and not self.mutant.unit_test
 
-    def has_time(self, spent: float, cpu_seconds: float) -> bool:
-        return spent < cpu_seconds * (OVERTIME if self.needs_a_seed() else 1)
-
     def turns_taken(self) -> int:
         return self.runs if self.needs_a_seed() else self.runs * TURNS_OF_THE_OTHERS
 
@@ -210,11 +206,10 @@ def hunt(trials, unmutated, arguments, say):
     running = {}
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
         while True:
-            while len(running) < arguments.jobs:
+            while len(running) < arguments.jobs and spent < arguments.cpu_seconds:
                 for trial in trials:
                     trial.pass_over(unmutated, arguments.max_seeds)
-                alive = [trial for trial in trials
-                         if trial.may_go_on(arguments.max_seeds) and trial.has_time(spent, arguments.cpu_seconds)]
+                alive = [trial for trial in trials if trial.may_go_on(arguments.max_seeds)]
                 if not alive:
                     break
                 trial = min(alive, key=lambda each: (each.turns_taken(), each.under_way))

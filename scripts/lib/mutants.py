@@ -224,8 +224,7 @@ def main():
     trials.add_argument("--jobs", type=int, default=os.cpu_count())
     trials.add_argument("--first-seed", type=int, default=1)
     trials.add_argument("--starts", type=int, default=32, help="a mutant begins at one of so many first seeds, by its name")
-    trials.add_argument("--cpu-seconds", type=float, default=1200,
-                        help="for the whole list; half as much again while a bug lives that only a seed can find")
+    trials.add_argument("--cpu-seconds", type=float, default=1200, help="for the whole list; ten minutes on two cores")
     trials.add_argument("--max-seeds", type=int, default=1_000_000, help="a mutant that lives so long survives")
     trials.add_argument("--calm-seeds", type=int, default=2, help="seeds without faults that each must pass")
     arguments = parser.parse_args()

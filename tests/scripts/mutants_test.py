@@ -172,11 +172,6 @@ class TrialsTest(unittest.TestCase):
         self.assertEqual(runs, [["1", "nowhere"], ["2", "rare"], ["3", "nowhere"], ["4", "rare"], ["5", "nowhere"],
                                 ["5", "rare"], ["6", "nowhere"], ["1", "yes"], ["2", "yes"]])
 
-    def test_only_one_that_needs_a_seed_goes_on_past_the_time(self):
-        needy, tested = (mutant_trials.Trial(FakeMutant("lives", test=test), []) for test in ("", "Suite.Sees"))
-        self.assertEqual([needy.has_time(spent, 100) for spent in (99, 149, 150)], [True, True, False])
-        self.assertEqual([tested.has_time(spent, 100) for spent in (99, 100)], [True, False])
-
     def test_a_survivor_needs_a_reason(self):
         status, text = self.table(FakeMutant("lives"))
         self.assertEqual(status, 1, text)
