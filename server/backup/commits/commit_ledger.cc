@@ -86,19 +86,10 @@ class Judgement {
     }
   }
 
-  /// A node that is cut off from most others dates by its own clock, which may be far behind.
-  int64_t LatestDateOf(const Transaction& transaction) const {
-    int64_t date_ms = transaction.fate.date_ms;
-    for (const auto& [group, part] : transaction.parts) {
-      if (ends_(group)) date_ms = std::max(date_ms, part->date_ms());
-    }
-    return date_ms;
-  }
-
   void AddInputs(Transaction* transaction) {
-    const int64_t date_ms = LatestDateOf(*transaction);
-
     for (const auto& [group, part] : transaction->parts) {
+      // Its own date may be from a clock that was far behind: see NotedDates.
+      const int64_t date_ms = std::max(part->date_ms(), part->noted_ms());
       for (const CommitsMessage::OffsetChange& change : part->offsets()) {
         const GroupId input(change.input());
         const std::optional<LogEnd> end = change.input() == 0 ? std::nullopt : ends_(input);

@@ -101,7 +101,7 @@ void WritePart(const CommittedOffsets& offsets, const Naming& naming, CommitsMes
 
 template <class Commit>
 void WriteCommits(GroupId group, std::span<const Commit> commits, const Naming& naming,
-                  CommitsMessage* out) {
+                  const NotedDates& dates, CommitsMessage* out) {
   if (commits.empty()) return;
   CommitsMessage::Log* log = out->add_logs();
   log->set_group(group.value());
@@ -111,6 +111,7 @@ void WriteCommits(GroupId group, std::span<const Commit> commits, const Naming& 
     to->set_serial(commit.serial);
     to->set_date_ms(commit.date_ms);
     WritePart(commit.part, naming, to);
+    if (to->offsets_size() > 0) to->set_noted_ms(dates.DateOf(commit.serial));
   }
 }
 
@@ -170,7 +171,7 @@ void CommitNotes::Write(ShardReplicas& host, const Request& request, ShardCommit
   const double reported_share =
       static_cast<double>(request.report_bytes) / static_cast<double>(pending_bytes);
   const bool has_stamps = request.metadata.feature_level >= kStampsFeatureLevel;
-  const std::map<GroupId, Noted> before = std::exchange(noted_, {});
+  std::map<GroupId, Noted> before = std::exchange(noted_, {});
   ForEachLedLog(host, [&](GroupId group, Replica& replica, const auto& log) {
     commits->watermark.Merge(log.watermark());
     if (has_stamps && log.unstamped_ms() <= request.date_ms + ClusterClock::kFarMs) {
@@ -182,22 +183,23 @@ void CommitNotes::Write(ShardReplicas& host, const Request& request, ShardCommit
         offsets == nullptr || offsets->state().metadata_version() <= request.metadata.version};
     const std::span all(log.commits());
     const size_t reported = CountReported(all, std::min(reported_share, 1.0));
-    WriteCommits(group, all.first(reported), naming, commits->report.mutable_pending());
     ReportLimit(group, replica, all.subspan(reported), request.date_ms, &commits->report);
     if (all.empty()) return;
 
     const raft::Term term = replica.status().term;
-    const auto known = before.find(group);
-    const uint64_t noted_serial =
-        known != before.end() && known->second.term == term ? known->second.serial : 0;
+    Noted& known = noted_[group] = std::move(before[group]);
+    if (known.term != term) known = {.term = term};
+    known.dates.Note(all.front().serial, all.back().serial, request.date_ms);
+    WriteCommits(group, all.first(reported), naming, known.dates,
+                 commits->report.mutable_pending());
     size_t noted = 0;
     for (const auto& commit : all) {
-      const bool is_noted = commit.serial <= noted_serial;
+      const bool is_noted = commit.serial <= known.serial;
       (is_noted ? commits->newest_noted : commits->newest_unnoted).Raise(commit.stamp);
       if (is_noted) ++noted;
     }
-    WriteCommits(group, all.subspan(noted), naming, &commits->unnoted);
-    noted_[group] = {term, log.last_serial()};
+    WriteCommits(group, all.subspan(noted), naming, known.dates, &commits->unnoted);
+    known.serial = log.last_serial();
   });
 }
 

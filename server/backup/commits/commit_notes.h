@@ -8,6 +8,7 @@
 
 #include "jangada/v1/backup_calls.pb.h"
 #include "server/backup/commits/commit_messages.h"
+#include "server/backup/commits/noted_dates.h"
 #include "server/broker/shard_replicas.h"
 
 namespace jangada::server::backup {
@@ -41,6 +42,7 @@ class CommitNotes {
   struct Noted {
     raft::Term term = 0;
     uint64_t serial = 0;
+    NotedDates dates = {};
   };
 
   std::map<GroupId, Noted> noted_;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "server/backup/commits/noted_dates.h"
 #include "server/backup/commits/watermark_keeper.h"
 
 namespace jangada::server::backup {
@@ -162,11 +163,29 @@ TEST_F(Commits, AnOffsetThatItsLogHadNotReachedLongAfterwardsStandsForNoInput) {
   EXPECT_THAT(Dropped(), IsEmpty());
 }
 
-TEST_F(Commits, ACoordinatorWhoseClockIsBehindDoesNotMakeAnInputSeemMadeUp) {
+TEST_F(Commits, ClocksThatAreBehindDoNotMakeAnInputSeemMadeUp) {
   Commit({.index = 1, .writes = {{kDebits, 0}}, .reads = {{kInput, 101}}});
-  logs_[kDebits].mutable_commits(0)->set_date_ms(65'000);
+  logs_[kOffsets].mutable_commits(0)->set_noted_ms(65'000);
   ends_[kInput].complete_ms = 60'000;
   EXPECT_THAT(Dropped(), ElementsAre(1));
+  ends_[kInput].complete_ms = 100'000;
+  EXPECT_THAT(Dropped(), IsEmpty());
+}
+
+TEST(NotedDatesTest, ACommitKeepsTheDateOfTheFirstTailThatHadIt) {
+  NotedDates dates;
+  dates.Note(1, 2, 1'000);
+  dates.Note(1, 2, 2'000);
+  dates.Note(2, 4, 3'000);
+  EXPECT_EQ(dates.DateOf(2), 1'000);
+  EXPECT_EQ(dates.DateOf(3), 3'000);
+  EXPECT_EQ(dates.DateOf(4), 3'000);
+}
+
+TEST(NotedDatesTest, DatesOfCommitsThatAreNoLongerPendingAreForgotten) {
+  NotedDates dates;
+  for (uint64_t serial = 1; serial < 100; ++serial) dates.Note(serial, serial + 1, 1'000);
+  EXPECT_EQ(dates.size(), 2U);
 }
 
 TEST_F(Commits, NoneBelowTheWatermarkIsJudgedAgain) {
