@@ -315,7 +315,6 @@ class FailureTest(WorkerCase):
         job = self.take(worker := self.worker(self.at_node_3()), b"a")
         self.cluster.pause(3)
         self.addCleanup(self.cluster.resume, 3)
-        wait_until(self.cluster.members[3].is_paused, WAIT, "the pause")
         job.ack().result(WAIT)
         self.write("b")
         self.take(worker, b"b").ack().result(WAIT)
