@@ -31,6 +31,7 @@ class Progress {
   Index match() const { return match_; }
   Index next() const { return next_; }
   Ticks heard_at() const { return heard_at_; }
+  bool is_unmet() const { return unmet_; }
   uint64_t read_acknowledged() const { return read_acknowledged_; }
   size_t inflight_bytes() const { return inflight_bytes_; }
 

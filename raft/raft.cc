@@ -308,7 +308,8 @@ PeerStatus Raft::DescribePeer(NodeId node, const PeerState& peer) const {
           .voter = membership().IsVoter(node),
           .recently_active = Since(peer.progress.heard_at()) < options_.election_ticks,
           .needs_snapshot = peer.progress.mode() == Progress::Mode::kSnapshot,
-          .intact = peer.loss.id == 0 || peer.answered_repaired};
+          .intact = peer.loss.id == 0 || peer.answered_repaired,
+          .unconfirmed = peer.progress.is_unmet()};
 }
 
 RaftStatus Raft::status() const {

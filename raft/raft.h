@@ -87,6 +87,8 @@ struct PeerStatus {
   bool recently_active = false;
   bool needs_snapshot = false;
   bool intact = true;  // false: it lost entries, and has not said since that it votes
+  /// It was unreachable and has not answered since, so it may have restarted and lost entries.
+  bool unconfirmed = false;
 };
 
 struct RaftStatus {

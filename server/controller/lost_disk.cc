@@ -33,7 +33,7 @@ bool CanCommitWithout(NodeId lost, NodeId self, const raft::RaftStatus& status,
     if (node == self) return status.durable >= status.commit;
     const auto peer = std::ranges::find(status.peers, node, &raft::PeerStatus::node);
     return peer != status.peers.end() && steady(node) && peer->recently_active && peer->intact &&
-           !peer->needs_snapshot && peer->match >= status.commit;
+           !peer->unconfirmed && !peer->needs_snapshot && peer->match >= status.commit;
   };
   const auto has_majority = [&](const std::vector<NodeId>& voters) {
     return static_cast<size_t>(std::ranges::count_if(voters, counts)) > voters.size() / 2;

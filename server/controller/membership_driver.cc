@@ -40,7 +40,7 @@ bool IsMajorityOf(const Nodes& voters, const std::function<bool(NodeId)>& is_so)
 bool IsCaughtUp(const raft::RaftStatus& status, NodeId node) {
   for (const raft::PeerStatus& peer : status.peers) {
     if (peer.node != node) continue;
-    return peer.recently_active && !peer.needs_snapshot && peer.intact &&
+    return peer.recently_active && !peer.needs_snapshot && peer.intact && !peer.unconfirmed &&
            peer.match >= status.membership.index &&
            peer.match + kMayVoteWithin >= status.last.index;
   }

@@ -173,6 +173,16 @@ void LeadInPeace(Solo* solo) {
   solo->Forget();
 }
 
+TEST(RaftRules, AFollowerThatWasUnreachableIsUnconfirmedUntilItAnswers) {
+  Solo solo(SeedNode(3));
+  LeadInPeace(&solo);
+  EXPECT_FALSE(solo.raft.status().peers.front().unconfirmed);
+  solo.raft.OnUnreachable(NodeId(2));
+  EXPECT_TRUE(solo.raft.status().peers.front().unconfirmed);
+  solo.Acknowledge(2, 1);
+  EXPECT_FALSE(solo.raft.status().peers.front().unconfirmed);
+}
+
 TEST(RaftRules, FollowersThatVouchGetNoHeartbeatsAndKeepTheirLeader) {
   Solo solo(SeedNode(3));
   LeadInPeace(&solo);

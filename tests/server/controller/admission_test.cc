@@ -272,6 +272,7 @@ TEST(LostDisk, AMajorityWithoutItMustAnswerAndHoldWhatIsCommitted) {
       [](auto& status) { status.durable = 99; },
       [](auto& status) { status.peers[0].match = 99; },
       [](auto& status) { status.peers[0].recently_active = false; },
+      [](auto& status) { status.peers[0].unconfirmed = true; },
       [](auto& status) { status.peers[0].intact = false; },
       [](auto& status) { status.peers[0].needs_snapshot = true; },
       [](auto& status) { status.membership.membership.outgoing = Nodes({1, 3}); },

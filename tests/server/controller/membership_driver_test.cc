@@ -89,6 +89,14 @@ TEST(MembershipDriver, ALearnerThatHasNotAnsweredYetBecomesNoVoterHoweverShortTh
   ExpectProposal(Next(1, {Nodes({1, 2, 4}), {}}, status), Nodes({1, 2, 4}), {});
 }
 
+TEST(MembershipDriver, VotersDoNotShrinkToOneThatMayHaveRestartedSinceItsLastAnswer) {
+  const DesiredMembers desired{Nodes({1, 3}), {}};
+  auto status = LeaderStatus(1, {Nodes({1, 2, 3}), {}, {}});
+  ExpectProposal(Next(1, desired, status), Nodes({1, 3}), {});
+  status.peers.back().unconfirmed = true;
+  EXPECT_TRUE(std::holds_alternative<StepWait>(Next(1, desired, status)));
+}
+
 TEST(MembershipDriver, ALeaderThatLeavesHandsOverFirst) {
   const auto status = LeaderStatus(1, {Nodes({1, 2, 3}), {}, {}});
   const auto step = Next(1, {Nodes({3, 2}), {}}, status);
