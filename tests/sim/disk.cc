@@ -423,7 +423,9 @@ size_t SimDisk::LoseNewestWrites(size_t batches) {
   for (; batches > 0 && !store_.undo.empty(); --batches) {
     Undo undo = std::move(store_.undo.back());
     store_.undo.pop_back();
-    for (auto row = undo.rows.rbegin(); row != undo.rows.rend(); ++row, ++lost) {
+    // A frame without rows is missed like any other.
+    lost += store_.database ? std::max<size_t>(undo.rows.size(), 1) : undo.rows.size();
+    for (auto row = undo.rows.rbegin(); row != undo.rows.rend(); ++row) {
       if (row->value_before) {
         table(row->family)[row->key] = std::move(*row->value_before);
       } else {
