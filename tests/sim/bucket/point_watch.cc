@@ -33,6 +33,15 @@ bucket::DatedKey NameOf(const std::string& key) {
   return *name;
 }
 
+/// A run seldom shows the lack of one: that takes a wrong clock and an input that is behind.
+bool HasNotedDates(const backup::CommitsMessage& commits, int64_t tail_ms) {
+  return std::ranges::all_of(commits.logs(), [&](const auto& log) {
+    return std::ranges::all_of(log.commits(), [&](const auto& commit) {
+      return commit.offsets().empty() || (commit.noted_ms() > 0 && commit.noted_ms() <= tail_ms);
+    });
+  });
+}
+
 }  // namespace
 
 PointWatch::PointWatch(ClientContext& context, BackupModel& model, const LostObjects& lost,
@@ -120,7 +129,10 @@ PointWatch::Point PointWatch::AddTails(const Objects& objects, Point point) cons
   for (const backup::BlockPlace& place : point.transactions.blocks) {
     const std::string_view block = objects.at(place.key).view().substr(
         static_cast<size_t>(place.range.first), static_cast<size_t>(place.range.size));
-    ledger.Add(backup::DecodeCommits(block, place).value(), point.transactions.watermark);
+    const backup::CommitsMessage commits = backup::DecodeCommits(block, place).value();
+    CHECK_MSG(HasNotedDates(commits, NameOf(place.key).date_ms),
+              "a commit of offsets lacks its tail's date");
+    ledger.Add(commits, point.transactions.watermark);
   }
   backup::DropIncompleteCommits(ledger, &point);
   return point;
