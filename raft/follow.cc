@@ -58,6 +58,7 @@ void Raft::HandleAppendRequest(const Message& message, AppendRequest& request) {
     std::erase_if(request.entries, [base](const Entry& entry) { return entry.index <= base; });
     request.entries.front().BeginAfter(base);
   } else if (!log_.terms().Contains(request.prev)) {
+    if (IsEndingRepair()) return;
     Send(message.from, AppendReply{.rejected = request.prev.index,
                                    .hint = log_.terms().LastAtMost(request.prev),
                                    .loss = loss_});
@@ -119,7 +120,7 @@ void Raft::ReplyToLeader() {
   auto* follower = std::get_if<FollowerState>(&role_);
   if (follower == nullptr || !follower->reply_due) return;
   follower->reply_due = false;
-  if (!follower->leader.has_value()) return;
+  if (!follower->leader.has_value() || IsEndingRepair()) return;
   follower->acknowledged = std::min(follower->verified, SoundIndex());
   Send(*follower->leader,
        AppendReply{.accepted = true, .match = follower->acknowledged, .loss = loss_});
@@ -140,7 +141,7 @@ void Raft::HandleHeartbeat(const Message& message, const Heartbeat& heartbeat) {
                                  heartbeat.commit <= log_.durable() && heartbeat.read_id == 0 &&
                                  !IsDamaged() && IsMembershipCommitted();
   // A replica that forgot its term may be answering a leader that was replaced long ago.
-  if (!only_tells_commit || !options_.silent_commit_notices) {
+  if (!IsEndingRepair() && (!only_tells_commit || !options_.silent_commit_notices)) {
     Send(message.from, HeartbeatReply{.read_id = loss_.forgot_votes ? 0 : heartbeat.read_id,
                                       .last = log_.durable(),
                                       .loss = loss_});

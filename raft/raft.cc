@@ -199,6 +199,7 @@ Position Raft::AppendEntry(Entry entry) {
 
 void Raft::OnPersisted(uint64_t ready_number) {
   CHECK_LE(ready_number, last_ready_number_);
+  if (ready_number >= repair_ends_with_) repair_ends_with_ = 0;
   const bool was_synced = IsHardStateSynced();
   if (const auto synced = log_.PersistFinished(ready_number)) durable_hard_state_ = *synced;
   if (!was_synced && IsHardStateSynced()) OnHardStateSynced();

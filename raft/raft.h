@@ -208,6 +208,9 @@ class Raft {
     if (leader == nullptr) return;
     for (const auto& [node, peer] : leader->peers) visit(DescribePeer(node, peer));
   }
+  /// Its repair has ended, and the write that says so is not synced yet. A crash would undo it, so
+  /// the replica gives its leader no answer until then: the leader would count on its vote.
+  bool IsEndingRepair() const { return repair_ends_with_ != 0; }
   /// Cheap subset of status() for the hot path.
   bool IsLeader() const;
   Term term() const;
@@ -378,6 +381,7 @@ class Raft {
   Ticks disk_heard_at_ = 0;
   std::optional<NodeId> suspect_;  // was the leader of this term, and reported unreachable
   Loss loss_;                      // of this replica, while it is being repaired
+  uint64_t repair_ends_with_ = 0;  // the number of a Ready; see IsEndingRepair
   Index first_damaged_ = 0;
   uint64_t last_read_id_ = 0;
 

@@ -32,6 +32,7 @@ namespace jangada::raft {
 void Raft::EndRepair(const FollowerState& follower) {
   loss_ = {};
   next_.repaired = true;
+  repair_ends_with_ = last_ready_number_ + 1;
   const auto vote = hard_state_.vote.has_value() ? hard_state_.vote : follower.leader;
   SetHardState({hard_state_.term, vote});
   ResetElectionTimer();

@@ -113,7 +113,7 @@ void GroupHeartbeats::ReportState(raft::Role own_role) {
 
 /// A replica that is being repaired says nothing in bulk: its leader must hear of its loss.
 HeartbeatState GroupHeartbeats::CurrentHeartbeatState() const {
-  if (!core_.running() || core_.repairing()) return {};
+  if (!core_.running() || core_.repairing() || core_->IsEndingRepair()) return {};
   if (!core_->IsLeader()) {
     if (!core_->leader()) return {};
     return {HeartbeatState::Kind::kFollows, core_->term(), {*core_->leader()}, core_->commit()};

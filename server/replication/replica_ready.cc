@@ -145,7 +145,9 @@ void Replica::OnPersisted(uint64_t number, std::vector<raft::Message> messages) 
   log_.OnSynced(number);
   if (!core_.running()) return;
   Touch();
+  const bool was_ending_repair = core_->IsEndingRepair();
   core_->OnPersisted(number);
+  if (was_ending_repair) heartbeats_.NoteChange();
   Send(std::move(messages));
   ScheduleTurn();
   if (until_synced_.empty()) return;

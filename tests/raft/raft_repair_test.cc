@@ -139,6 +139,31 @@ TEST(RaftRepair, EndsOnlyWhenTheLeaderNamesThisVeryLoss) {
   EXPECT_EQ(solo.LastTo<HeartbeatReply>(2)->loss, Loss{});
 }
 
+TEST(RaftRepair, TheLeaderHearsOfTheEndOfARepairOnlyOnceThatIsSynced) {
+  Solo solo(DamagedDisk({1, 1}));
+  solo.Step(2, 2, AppendRequest{.prev = {2, 1}, .entries = {MakeEntry(3, 2)}, .commit = 3});
+  solo.Settle();
+  const uint64_t id = solo.LastTo<AppendReply>(2)->loss.id;
+  solo.Step(2, 2, AppendRequest{.prev = {3, 2}, .entries = {MakeEntry(4, 2)}});
+  solo.Take();
+  const uint64_t earlier_write = solo.unsynced;
+  solo.Step(2, 2, Heartbeat{.commit = 3, .repaired = id});
+  solo.Take();
+  solo.Forget();
+
+  solo.raft.OnPersisted(earlier_write);
+  solo.Step(2, 2, Heartbeat{.commit = 3, .repaired = id});
+  solo.Step(2, 2, AppendRequest{.prev = {9, 2}});
+  solo.Take();
+  EXPECT_TRUE(solo.sent.empty()) << "after a crash it could not vote";
+  EXPECT_TRUE(solo.raft.IsEndingRepair());
+
+  solo.Sync();
+  ASSERT_EQ(solo.SentTo<AppendReply>(2).size(), 1U);
+  EXPECT_EQ(solo.LastTo<AppendReply>(2)->match, 4U);
+  EXPECT_EQ(solo.LastTo<AppendReply>(2)->loss, Loss{});
+}
+
 /// The Ready with which the repair of a replica ends, whose hard state is `before`.
 Ready EndOfRepair(const HardState& before) {
   Restored restored = DamagedDisk({1});

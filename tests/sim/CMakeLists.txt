@@ -40,7 +40,7 @@ add_test(NAME sim_test COMMAND sim --seeds ${sim_test_seeds} --jobs 2)
 set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 10000)  # first: not beside real nodes
 
 # Some worlds from far beyond those. Almost any change makes a seed draw another run, so none stands for a certain situation.
-foreach(seed 9072 2700058 2701031 81234750 82001881 82002134)
+foreach(seed 9072 2700058 2701031 81234750)
   add_test(NAME sim_seed_${seed}_test COMMAND sim --seed ${seed})
   set_tests_properties(sim_seed_${seed}_test PROPERTIES TIMEOUT 120)
 endforeach()

@@ -268,7 +268,8 @@ bool SimRun::Elect() {
   });
   if (!all) {
     Fail("liveness", "group " + std::to_string(waiting.value()) +
-                         " has no leader within ten election timeouts of the mending");
+                         " has no leader within ten election timeouts of the mending" +
+                         cluster_.Describe(waiting));
   }
   return all;
 }
