@@ -121,6 +121,37 @@ class TransactionsTest(BucketCase):
         self.assertCountEqual(consume(again, "ledger"), bookings(0))
         self.assertEqual(booked_to(again), [1])
 
+    def test_a_log_that_starts_within_a_batch_keeps_its_rest_if_an_aborted_record_is_in_the_same_chunk(self):
+        source = self.start(*QUICK_CHUNKS, nodes=3)
+        source.create("orders")
+        source.do("topic", "create", "ledger", "--partitions", 3, "--replicas", 1)
+        leaders = source.wait_for_leaders("ledger", 3)
+        partition = next(one for one, leader in leaders.items() if leader == 1)
+        produce(source, "orders", ["first"])
+        await_upload(source.json)
+        source.stop(3)
+        source.start(3, settings=[WRONG_BUCKET])
+        self.bucket.set_faults(away=True)  # so that one chunk takes all that follows
+        writer = stock_clients.producer(source, {"linger.ms": 10_000})
+        writer.list_topics("ledger", PATIENCE)
+        for value in ("trimmed", "survivor"):
+            writer.produce("ledger", value, partition=partition)
+        self.assertEqual(writer.flush(PATIENCE), 0)
+        source.do("topic", "trim", "ledger", "--partition", partition, "--before", 1, "--yes")
+        Booker(source).book(0)
+        wait_until(lambda: len(consume(source, "ledger")) == 4, PATIENCE, "the markers")
+        self.bucket.set_faults()
+        wait_until(lambda: any("/chunks/" in key for key in self.holders(f"booking 0 in {partition}")), PATIENCE,
+                   "the chunk", 0.2)
+        tails = len(self.bucket.objects())
+        wait_until(lambda: len(self.bucket.objects()) >= tails + 10, PATIENCE, "the tails that name it", 0.1)
+        source.kill(1, 2, 3)
+
+        restored = self.start(*QUICK_CHUNKS)
+        self.assertEqual(restored.plan()["aborted_transactions"], 1)
+        restored.apply("--force")
+        self.assertEqual(consume(restored, "ledger"), ["survivor"])
+
     def test_deleting_records_and_compaction_wait_for_the_backup_and_commits_do_not(self):
         cluster = self.start(*QUICK_CHUNKS)
         cluster.create("repartition")

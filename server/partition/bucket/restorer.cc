@@ -134,7 +134,8 @@ void Restorer::Download(std::shared_ptr<const PartitionBackup> backup, Callback<
       .Then(std::bind_front(&Restorer::FindKeptChunks, this))
       .Run([this](const Status& status) {
         if (!status.ok()) return End(status);
-        if (!core_.options().restores_locally) QueueHoleTo(LocalStart());
+        // A log may start within a batch, so no hole reaches up to its start before that is read.
+        if (LocalStart() > backup_->log_start_offset) QueueHoleTo(LocalStart());
         DownloadNext();
       });
 }
