@@ -157,6 +157,10 @@ void JobWorker::Settle(const Task& task) {
   Ask<Answer>(
       task.worker.where,
       [this, request](QueueBroker& queues, auto arrival, Callback<Result<Answer>> reply) {
+        for (const server::Acknowledgement& sent : request.acknowledgements) {
+          if (sent.type != server::AcknowledgeType::kAccept) continue;
+          watch_.progress().OnAccepting(request.worker.where.partition, sent.offsets);
+        }
         queues.Acknowledge(request, [this, request, arrival,
                                      reply = std::move(reply)](Result<Answer> answer) mutable {
           if (answer.ok()) watch_.OnAcknowledged(request, arrival, *answer);

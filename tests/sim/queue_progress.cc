@@ -39,6 +39,12 @@ void QueueProgress::OnRenewing(int32_t partition, server::OffsetRange offsets) {
   }
 }
 
+void QueueProgress::OnAccepting(int32_t partition, server::OffsetRange offsets) {
+  Partition& jobs = partitions_[partition];
+  if (jobs.acquiring_us.empty()) return;
+  jobs.ready.erase(jobs.ready.lower_bound(offsets.first), jobs.ready.lower_bound(offsets.end));
+}
+
 void QueueProgress::OnSettled(int32_t partition, int64_t offset, int64_t arrival_us) {
   Partition& jobs = partitions_[partition];
   if (jobs.delivered_us[offset] < arrival_us) jobs.locked_us.erase(offset);

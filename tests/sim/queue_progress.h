@@ -34,6 +34,9 @@ class QueueProgress {
   void OnDelivered(int32_t partition, int64_t offset);
   /// A renewal is on its way.
   void OnRenewing(int32_t partition, server::OffsetRange offsets);
+  /// An acceptance has reached a node. It may be a late one, which meets a lock that an unanswered
+  /// request of its worker holds. Then the job is finished, also if neither is ever answered.
+  void OnAccepting(int32_t partition, server::OffsetRange offsets);
   /// The leader has answered a settlement that arrived at `arrival_us`.
   void OnSettled(int32_t partition, int64_t offset, int64_t arrival_us);
   /// The same for one after which the job comes again.
