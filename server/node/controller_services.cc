@@ -115,7 +115,9 @@ void ControllerServices::OnPeerCall(NodeId from, const PeerCall& call,
 void ControllerServices::NoteCurrency() {
   const raft::RaftStatus status = replica_->status();
   const raft::Term applied = machine_->applied_term() > 0 ? machine_->applied_term() : start_term_;
-  context_.metadata.SetCurrent(status.leader.has_value() && applied == status.term);
+  // A learner remembers its last leader for ever, and must not refuse the next one for that.
+  const bool is_led = status.role == raft::Role::kLeader || replica_->IsFollowerInSync();
+  context_.metadata.SetCurrent(is_led && applied == status.term);
 }
 
 }  // namespace jangada::server

@@ -48,6 +48,9 @@ endforeach()
 # What slow disks and links cost a record, in round trips and syncs.
 jangada_test(sim_pace_test SOURCES pace_test.cc LIBS jangada_sim)
 
+# Whom a node admits while it only learns the controller's log.
+jangada_test(sim_learner_test SOURCES learner_test.cc LIBS jangada_sim)
+
 # Worlds in which every copy of some entries is damaged.
 add_test(NAME sim_last_copies_test COMMAND sim --last-copies --seeds ${sim_test_seeds})
 set_tests_properties(sim_last_copies_test PROPERTIES TIMEOUT 1500 COST 600)
