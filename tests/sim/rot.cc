@@ -1,9 +1,10 @@
-#include "tests/sim/rot.h"
 
 #include <algorithm>
 #include <set>
 #include <vector>
 
+#include "base/log.h"
+#include "base/log.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
 
@@ -25,6 +26,14 @@ bool ScatterRot(Cluster& cluster, Random random) {
   const GroupId group = GroupToStrike(cluster, groups, random);
   const auto voters = cluster.VotersOf(group);
   if (!voters || voters->size() < 3) return false;
+  // The only sound copy must not be on a replica that a move is about to erase.
+  const server::ClusterMetadataPtr metadata = cluster.Metadata();
+  const server::PartitionInfo* const partition = metadata->FindGroup(group);
+  if (partition != nullptr && !partition->leaving.empty()) {
+    log::Debug("no scattered rot in a group that is being moved group={} leaving={}", group.value(),
+               partition->leaving.front().value());
+    return false;
+  }
   raft::IndexRange common{1, checker.committed(group)};
   for (const NodeId id : *voters) {
     const raft::IndexRange held = checker.Held(id, group);
