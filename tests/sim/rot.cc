@@ -1,9 +1,9 @@
+#include "tests/sim/rot.h"
 
 #include <algorithm>
 #include <set>
 #include <vector>
 
-#include "base/log.h"
 #include "base/log.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
