@@ -16,9 +16,10 @@ class MetadataCache {
     metadata_.store(std::move(metadata), std::memory_order_release);
   }
 
-  /// Whether group 0 has a leader whose connections this node takes, and the metadata holds all
-  /// that was decided before its term. What it says against a peer counts only then: else the peer
-  /// may be the leader, whose disk was replaced, and from whom alone this node could learn that.
+  /// Whether this node leads group 0 or is in sync with a leader that it hears, and the metadata
+  /// holds all that was decided before that leader's term. What it says against a peer counts only
+  /// then: else the peer may be the leader, which is new or has a new disk, and from whom alone
+  /// this node could learn that.
   bool IsCurrent() const { return current_.load(std::memory_order_acquire); }
   void SetCurrent(bool current) { current_.store(current, std::memory_order_release); }
 

@@ -134,7 +134,8 @@ void Restorer::Download(std::shared_ptr<const PartitionBackup> backup, Callback<
       .Then(std::bind_front(&Restorer::FindKeptChunks, this))
       .Run([this](const Status& status) {
         if (!status.ok()) return End(status);
-        // A log may start within a batch, so no hole reaches up to its start before that is read.
+        // The hole stands in for the kept chunks. Without any, the log may start within a batch,
+        // and a hole up to its start would take the place of that batch.
         if (LocalStart() > backup_->log_start_offset) QueueHoleTo(LocalStart());
         DownloadNext();
       });
