@@ -327,6 +327,30 @@ TEST_F(IdleGroupTest, FollowerThatCrashedIsVouchedForOnlyOnceItFollowsAgain) {
   EXPECT_EQ(status(leader).term, term);
 }
 
+TEST_F(IdleGroupTest, RepairedFollowerIsVouchedForOnlyOnceTheEndOfItsRepairIsSynced) {
+  const int damaged = Follower();
+  const auto seen_by_leader = [&] {
+    const std::vector<raft::PeerStatus> peers = status(leader).peers;
+    return *std::ranges::find(peers, NodeId(damaged), &raft::PeerStatus::node);
+  };
+  cluster.Crash(damaged);
+  cluster.store(damaged).LoseTail(TestCluster::kGroup, 1);
+  cluster.Start(damaged, {1, 2, 3});
+  cluster.SetSyncDelay(damaged, 3 * kSecond);
+  ASSERT_TRUE(status(damaged).repairing);
+  ASSERT_TRUE(cluster.RunUntil([&] { return !status(damaged).repairing; }));
+
+  cluster.RunFor(5 * kSecond / 2);
+  EXPECT_FALSE(seen_by_leader().recently_active) << "after a crash it could not vote";
+
+  cluster.RunFor(10 * kSecond);
+  EXPECT_TRUE(seen_by_leader().recently_active);
+  EXPECT_TRUE(seen_by_leader().intact);
+  const size_t before = cluster.messages_sent();
+  cluster.RunFor(60 * kSecond);
+  EXPECT_EQ(cluster.messages_sent(), before);
+}
+
 TEST_F(IdleGroupTest, LeadershipThatIsHandedOverIsTakenOver) {
   ASSERT_TRUE(cluster.partition(leader).TransferLeadership(NodeId(Follower())).ok());
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader() == Follower(); }, 2 * kSecond));
