@@ -51,6 +51,7 @@ jangada_library(jangada_controller
     restored_cluster.cc
     security_records.cc
     topic_requests.cc
+    transfer_backoff.cc
     trash.cc
     upgrade.cc
   PUBLIC jangada_base jangada_cluster jangada_quotas jangada_security_state

@@ -403,7 +403,9 @@ void ControllerLeader::AdjustMembership() {
   const auto is_live = [&](NodeId node) { return context_.liveness.IsLive(node, now_us); };
   const MembershipStep step = NextMembershipStep(
       options_.self.id, {std::move(members.voters), std::move(members.learners)}, status, is_live);
-  if (const auto* propose = std::get_if<StepPropose>(&step)) {
+  if (std::holds_alternative<StepNone>(step)) {
+    transfers_.Forget(kControllerGroup);
+  } else if (const auto* propose = std::get_if<StepPropose>(&step)) {
     state_->membership_change_under_way = true;
     group_.ProposeMembership(propose->target, [state = state_](Status proposed) {
       state->membership_change_under_way = false;
@@ -412,6 +414,7 @@ void ControllerLeader::AdjustMembership() {
       }
     });
   } else if (const auto* transfer = std::get_if<StepTransfer>(&step)) {
+    if (!transfers_.TryBegin(kControllerGroup, transfer->to, now_us)) return;
     const Status handed_over = group_.TransferLeadership(transfer->to);
     if (!handed_over.ok()) {
       log::Info("controller handover postponed reason=\"{}\"", handed_over.error().message);

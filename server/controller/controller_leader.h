@@ -18,6 +18,7 @@
 #include "server/controller/placement.h"
 #include "server/controller/records.h"
 #include "server/controller/requests.h"
+#include "server/controller/transfer_backoff.h"
 
 namespace jangada::server {
 
@@ -107,6 +108,7 @@ class ControllerLeader {
   Random random_;
   int64_t reclaiming_until_us_ = 0;  // see PlanPurge
   Newcomers newcomers_;
+  TransferBackoff transfers_;
   std::shared_ptr<State> state_ = std::make_shared<State>();  // callbacks may outlive this
 };
 

@@ -8,6 +8,7 @@
 #include "server/cluster/fields.h"
 #include "server/controller/membership_driver.h"
 #include "server/controller/nodes.h"
+#include "server/controller/transfer_backoff.h"
 
 namespace jangada::server {
 namespace {
@@ -72,6 +73,7 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   std::map<NodeId, int64_t> last_full_us;    // of preferred leaders
   std::map<GroupId, int64_t> misses;         // of to_return: see kReturnLagUs
   std::map<GroupId, int64_t> held_since_us;  // of to_return: see kShownToReadersUs
+  TransferBackoff transfers;
   uint64_t rounds = 0;
   Executor::TimerId timer = 0;
   bool stopped = false;
@@ -98,6 +100,7 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   void OnStatusWithoutRoom(GroupId group, const std::optional<raft::RaftStatus>& status);
   void HandOver(GroupId group, const std::vector<NodeId>& candidates,
                 const std::optional<raft::RaftStatus>& status);
+  void Transfer(GroupId group, NodeId to);
 
   // the end of replicas that are not wanted here
   void LookAtRetired();
@@ -221,6 +224,7 @@ void Reconciler::Impl::DropGroup(GroupId group) {
   to_return.erase(group);
   misses.erase(group);
   held_since_us.erase(group);
+  transfers.Forget(group);
   retired.erase(group);
   const bool here = running.erase(group) + on_disk.erase(group) > 0;
   if (here) context.host.ErasePartition(group);
@@ -272,9 +276,7 @@ void Reconciler::Impl::OnUnsettledStatus(GroupId group,
     context.host.ProposeMembership(group, std::move(propose->target),
                                    Then(&Impl::OnStepDone, group, "change members"));
   } else if (auto* transfer = std::get_if<StepTransfer>(&step)) {
-    busy.insert(group);
-    context.host.TransferLeadership(group, transfer->to,
-                                    Then(&Impl::OnStepDone, group, "hand over to stay"));
+    Transfer(group, transfer->to);
   }
 }
 
@@ -364,9 +366,13 @@ void Reconciler::Impl::HandOver(GroupId group, const std::vector<NodeId>& candid
            Contains(status->membership.membership.voters, node) && IsCaughtUp(*status, node);
   };
   const auto to = std::find_if(candidates.begin(), candidates.end(), can_take);
-  if (to == candidates.end()) return;
+  if (to != candidates.end()) Transfer(group, *to);
+}
+
+void Reconciler::Impl::Transfer(GroupId group, NodeId to) {
+  if (!transfers.TryBegin(group, to, Now())) return;
   busy.insert(group);
-  context.host.TransferLeadership(group, *to, Then(&Impl::OnStepDone, group, "hand over"));
+  context.host.TransferLeadership(group, to, Then(&Impl::OnStepDone, group, "hand over"));
 }
 
 void Reconciler::Impl::OnStepDone(GroupId group, const char* step, const Status& status) {
@@ -466,6 +472,8 @@ void Reconciler::OnLeadership(GroupId group, bool leading) {
     impl_->held_since_us.erase(group);
   }
 }
+
+void Reconciler::OnLeader(GroupId group, NodeId node) { impl_->transfers.OnLeader(group, node); }
 
 void Reconciler::OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply) {
   if (call.method != kExcludedMethod) {

@@ -104,6 +104,8 @@ class Reconciler {
   void OnMetadata(ClusterMetadataPtr metadata);
   /// A replica here became ready to lead `group`, or leads it no longer.
   void OnLeadership(GroupId group, bool leading);
+  /// A replica here has learned that `node` leads `group`.
+  void OnLeader(GroupId group, NodeId node);
   /// Peer calls whose method begins with kCallPrefix.
   void OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply);
   /// Ends the timers: nothing is commanded any more.

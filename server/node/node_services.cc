@@ -326,6 +326,10 @@ void NodeServices::OnLeadership(GroupId group, const raft::RoleChange& change, b
   } else {
     leaders_.Forget(group, change.term, config_.self());
   }
+  if (!change.leader || *change.leader == config_.self()) return;
+  controller_shard().Post([this, group, leader = *change.leader] {
+    if (controller_services_) controller_services_->reconciler().OnLeader(group, leader);
+  });
 }
 
 void NodeServices::OnServing(GroupId group, raft::Term term, bool serves) {

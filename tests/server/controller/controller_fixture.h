@@ -28,6 +28,8 @@ class SharedLog {
   std::optional<NodeId> deposed;  // was replaced, and does not know it yet
   bool lose_fates = false;        // appended, but the proposer is told kTimeout
   bool keeps_members = false;     // no change of the membership gets through
+  bool keeps_leader = false;      // no transfer of the leadership succeeds
+  int transfers = 0;              // that were tried
   int64_t commit_us = 0;          // a sync may take longer than the confirmation of the leader
 
   void Append(const Bytes& payload) {
@@ -84,7 +86,8 @@ class FakeGroup final : public ControllerGroup {
     log_.executor.Post([done = std::move(done)]() mutable { done(Status()); });
   }
   Status TransferLeadership(NodeId to) override {
-    log_.leader = to;
+    ++log_.transfers;
+    if (!log_.keeps_leader) log_.leader = to;
     return {};
   }
 

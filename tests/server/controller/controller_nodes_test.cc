@@ -191,6 +191,17 @@ TEST_F(ControllerTest, ARemovedNodeStaysAsLongAsTheControllerMayNeedItsVote) {
   EXPECT_TRUE(node(3).refused.has_value());
 }
 
+TEST_F(ControllerTest, ARemovedLeaderServesBetweenTransfersThatFail) {
+  BootThree();
+  log_.keeps_leader = true;
+  node(2).controller->RemoveNode(NodeId(1), [](const Status&) {});
+  RunForSeconds(20);
+  EXPECT_EQ(log_.transfers, 5) << "after pauses of 1, 2, 4 and 8 s";
+  log_.keeps_leader = false;
+  RunForSeconds(20);
+  EXPECT_NE(log_.leader, NodeId(1));
+}
+
 TEST_F(ControllerTest, ANodeWithoutWhichNoMajorityWouldBeUpIsNotRemovedButTheDeadOneIs) {
   BootThree();
   node(3).TakeDown();

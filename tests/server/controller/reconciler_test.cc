@@ -265,6 +265,67 @@ TEST_F(ReconcilerTest, ALeadershipThatBeganWithoutAVoterLastsAFewSeconds) {
   EXPECT_EQ(log[0], "transfer 1 to 2");
 }
 
+/// Node 1 leads a partition whose preferred leader is node 2. The host's transfers have no effect.
+class FailingTransferTest : public ReconcilerTest {
+ protected:
+  static constexpr GroupId kGroup{1};
+
+  void SetUp() override {
+    Make();
+    ApplyRecord(MakeTopic("t", {Nodes({2, 1, 3})}));
+    RunForSeconds(5);
+    host_.Lead(kGroup, Nodes({1, 2, 3}));
+    reconciler_->OnLeadership(kGroup, true);
+    host_.TakeLog();
+  }
+  /// The seconds, counted from now, in which transfers begin. `then` runs after each.
+  std::vector<int> SecondsOfTransfers(int seconds, const std::function<void()>& then = [] {}) {
+    std::vector<int> found;
+    for (int second = 0; second < seconds; ++second) {
+      RunForSeconds(1);
+      for (const std::string& command : host_.TakeLog()) {
+        EXPECT_TRUE(command.starts_with("transfer 1 to ")) << command;
+        found.push_back(second);
+        then();
+      }
+    }
+    return found;
+  }
+  void LoseAndRegainLeadership(int leader_between) {
+    reconciler_->OnLeadership(kGroup, false);
+    reconciler_->OnLeader(kGroup, NodeId(leader_between));
+    reconciler_->OnLeadership(kGroup, true);
+  }
+
+  const std::vector<int> growing_pauses_{0, 1, 3, 7, 15, 31, 47};
+};
+
+TEST_F(FailingTransferTest, ThePartitionServesLongerAfterEachFailure) {
+  EXPECT_EQ(SecondsOfTransfers(60), growing_pauses_);
+}
+
+TEST_F(FailingTransferTest, AnElectionThatTheTargetLosesCountsAsAFailure) {
+  EXPECT_EQ(SecondsOfTransfers(60, [this] { LoseAndRegainLeadership(3); }), growing_pauses_);
+}
+
+TEST_F(FailingTransferTest, AMoveThatNeedsAnotherLeaderPausesToo) {
+  ApplyRecord(record::ChangeReplicas{{{kGroup, 1, Nodes({2, 3})}}});
+  EXPECT_EQ(SecondsOfTransfers(60), growing_pauses_);
+}
+
+TEST_F(FailingTransferTest, ThePauseEndsOnceTheTargetHasLed) {
+  SecondsOfTransfers(32);
+  LoseAndRegainLeadership(2);
+  EXPECT_EQ(SecondsOfTransfers(4), (std::vector{0, 1, 3}));
+}
+
+TEST_F(FailingTransferTest, AnotherTargetNeedNotWait) {
+  SecondsOfTransfers(32);
+  ApplyRecord(record::ChangeReplicas{{{kGroup, 1, Nodes({3, 1, 2})}}});
+  RunForSeconds(1);
+  EXPECT_EQ(host_.TakeLog(), Log{"transfer 1 to 3"});
+}
+
 TEST_F(ReconcilerTest, LeadershipsGoBackAFewAtATime) {
   Make();
   ApplyRecord(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));

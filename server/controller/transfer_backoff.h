@@ -1,0 +1,36 @@
+// TransferBackoff: the pauses between transfers of a group's leadership to the same node. A group
+// takes no writes during a transfer, and one that fails lasts an election timeout or ends in an
+// election. Without pauses, a target on a bad network link would keep the group unavailable most of
+// the time. Holds one entry for each replica at most. Time is an argument; owned by one executor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "base/backoff.h"
+#include "base/ids.h"
+
+namespace jangada::server {
+
+class TransferBackoff {
+ public:
+  /// From the start of one transfer to the start of the next.
+  static constexpr int64_t kFirstPauseUs = 1'000'000;
+  static constexpr int64_t kLongestPauseUs = 16'000'000;
+
+  /// Whether a transfer may begin now. If so, it counts as failed until its target is seen to lead.
+  bool TryBegin(GroupId group, NodeId to, int64_t now_us);
+  void OnLeader(GroupId group, NodeId leader);
+  void Forget(GroupId group) { transfers_.erase(group); }
+
+ private:
+  struct Transfer {
+    NodeId to;
+    Backoff backoff{kFirstPauseUs, kLongestPauseUs};
+    int64_t retry_at_us = 0;
+  };
+
+  std::map<GroupId, Transfer> transfers_;
+};
+
+}  // namespace jangada::server
