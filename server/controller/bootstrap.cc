@@ -149,6 +149,13 @@ const ProbeAnswer* Bootstrap::BootstrappedWithThisDisk(
 /// Nobody who answered belongs to a cluster. Only if *everybody* answered is there none: whoever is
 /// silent may hold the cluster that this node lost.
 BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswer>& answers) const {
+  if (std::ranges::find(seed_nodes_, self_.node, &SeedNode::node) == seed_nodes_.end()) {
+    return BootstrapWait{
+        answers.empty()
+            ? "no node in cluster.seed_nodes answers: start one, or name a node that is up"
+            : "no node in cluster.seed_nodes that answers belongs to a cluster yet, and this node "
+              "is not in that list"};
+  }
   std::vector<SeedDisk> disks;
   for (const SeedNode& seed_node : seed_nodes_) {
     if (seed_node.node == self_.node) {
@@ -167,10 +174,6 @@ BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswe
           " has a different list in cluster.seed_nodes: make the lists equal and restart"};
     }
     disks.push_back({seed_node.node, seed_node.peer, it->second.disk_id});
-  }
-  if (Find(disks, self_.node) == nullptr) {
-    return BootstrapWait{
-        "none of cluster.seed_nodes belongs to a cluster yet, and this node is not one of them"};
   }
   // Who already bootstraps has fixed the disks that vote in group 0. An empty disk that came later
   // under a seed node's id must not vote a second time in its name.

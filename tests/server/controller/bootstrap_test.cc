@@ -429,6 +429,16 @@ TEST(Bootstrap, AnotherListOfSeedNodesIsNoAgreement) {
       bootstrap.DecideRound({{NodeId(2), EmptyAnswer(2, seed_nodes)}})));
 }
 
+TEST(Bootstrap, ANodeThatIsNoSeedNodeSaysThatItWaitsToJoin) {
+  Bootstrap bootstrap({.node = NodeId(4), .disk_id = MakeUuid(4)}, SeedNodesList(3));
+  const auto why = [&bootstrap](const std::map<NodeId, ProbeAnswer>& answers) {
+    return std::get<BootstrapWait>(bootstrap.DecideRound(answers)).why;
+  };
+  EXPECT_NE(why({}).find("name a node that is up"), std::string::npos);
+  EXPECT_NE(why({{NodeId(2), EmptyAnswer(2, SeedNodesList(3))}}).find("belongs to a cluster yet"),
+            std::string::npos);
+}
+
 TEST(Bootstrap, APeerThatCallsItselfAnotherNodeIsRefused) {
   Bootstrap bootstrap = MakeBootstrap(SeedNodesList(2));
   BootstrapDecision decision;
