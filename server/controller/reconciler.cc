@@ -473,7 +473,9 @@ void Reconciler::OnLeadership(GroupId group, bool leading) {
   }
 }
 
-void Reconciler::OnLeader(GroupId group, NodeId node) { impl_->transfers.OnLeader(group, node); }
+void Reconciler::OnRoleChange(GroupId group, const raft::RoleChange& change) {
+  impl_->transfers.OnRoleChange(group, change, impl_->Now());
+}
 
 void Reconciler::OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply) {
   if (call.method != kExcludedMethod) {

@@ -104,8 +104,8 @@ class Reconciler {
   void OnMetadata(ClusterMetadataPtr metadata);
   /// A replica here became ready to lead `group`, or leads it no longer.
   void OnLeadership(GroupId group, bool leading);
-  /// A replica here has learned that `node` leads `group`.
-  void OnLeader(GroupId group, NodeId node);
+  /// Tells whether the transfers of leadership that were begun here have succeeded.
+  void OnRoleChange(GroupId group, const raft::RoleChange& change);
   /// Peer calls whose method begins with kCallPrefix.
   void OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply);
   /// Ends the timers: nothing is commanded any more.

@@ -6,19 +6,27 @@ namespace jangada::server {
 
 bool TransferBackoff::TryBegin(GroupId group, NodeId to, int64_t now_us) {
   Transfer& transfer = transfers_[group];
-  if (transfer.to != to) transfer = {.to = to};
+  if (transfer.to != to || transfer.has_succeeded) transfer = {.to = to};
   if (now_us < transfer.retry_at_us) return false;
   if (const int64_t failures = transfer.backoff.failures(); failures > 0) {
     log::Info("trying a failed transfer of leadership again group={} to={} failures={}",
               group.value(), to.value(), failures);
   }
+  transfer.began_us = now_us;
   transfer.retry_at_us = now_us + transfer.backoff.NextUs();
   return true;
 }
 
-void TransferBackoff::OnLeader(GroupId group, NodeId leader) {
-  const auto transfer = transfers_.find(group);
-  if (transfer != transfers_.end() && transfer->second.to == leader) transfers_.erase(transfer);
+void TransferBackoff::OnRoleChange(GroupId group, const raft::RoleChange& change, int64_t now_us) {
+  const auto found = transfers_.find(group);
+  if (found == transfers_.end()) return;
+  Transfer& transfer = found->second;
+  if (change.leader == transfer.to) transfer.has_succeeded = true;
+  // A leader that hands over on purpose causes no pre-vote.
+  if (change.role == raft::Role::kPreCandidate && now_us - transfer.began_us < kProbationUs) {
+    transfer.has_succeeded = false;
+    transfer.retry_at_us = now_us + transfer.backoff.last_us();
+  }
 }
 
 }  // namespace jangada::server

@@ -9,25 +9,31 @@
 
 #include "base/backoff.h"
 #include "base/ids.h"
+#include "raft/ready.h"
 
 namespace jangada::server {
 
 class TransferBackoff {
  public:
-  /// From the start of one transfer to the start of the next.
+  /// Counted from the start of a transfer, and again from an election that follows it.
   static constexpr int64_t kFirstPauseUs = 1'000'000;
   static constexpr int64_t kLongestPauseUs = 16'000'000;
+  /// A transfer has also failed if the group loses its new leader within this time.
+  static constexpr int64_t kProbationUs = 60'000'000;
 
   /// Whether a transfer may begin now. If so, it counts as failed until its target is seen to lead.
   bool TryBegin(GroupId group, NodeId to, int64_t now_us);
-  void OnLeader(GroupId group, NodeId leader);
+  /// The role of this node's replica, or the leader that it knows, has changed.
+  void OnRoleChange(GroupId group, const raft::RoleChange& change, int64_t now_us);
   void Forget(GroupId group) { transfers_.erase(group); }
 
  private:
   struct Transfer {
     NodeId to;
     Backoff backoff{kFirstPauseUs, kLongestPauseUs};
+    int64_t began_us = 0;
     int64_t retry_at_us = 0;
+    bool has_succeeded = false;
   };
 
   std::map<GroupId, Transfer> transfers_;

@@ -325,11 +325,10 @@ void NodeServices::OnLeadership(GroupId group, const raft::RoleChange& change, b
     leaders_.Learn({.group = group, .leader = config_.self(), .term = change.term});
   } else {
     leaders_.Forget(group, change.term, config_.self());
+    controller_shard().Post([this, group, change] {
+      if (controller_services_) controller_services_->reconciler().OnRoleChange(group, change);
+    });
   }
-  if (!change.leader || *change.leader == config_.self()) return;
-  controller_shard().Post([this, group, leader = *change.leader] {
-    if (controller_services_) controller_services_->reconciler().OnLeader(group, leader);
-  });
 }
 
 void NodeServices::OnServing(GroupId group, raft::Term term, bool serves) {

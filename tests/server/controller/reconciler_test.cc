@@ -291,10 +291,17 @@ class FailingTransferTest : public ReconcilerTest {
     }
     return found;
   }
-  void LoseAndRegainLeadership(int leader_between) {
+  void Follow(int leader) {
     reconciler_->OnLeadership(kGroup, false);
-    reconciler_->OnLeader(kGroup, NodeId(leader_between));
+    reconciler_->OnRoleChange(kGroup, {.role = raft::Role::kFollower, .leader = NodeId(leader)});
+  }
+  void LeadByTransfer() {
+    reconciler_->OnRoleChange(kGroup, {.role = raft::Role::kCandidate});
     reconciler_->OnLeadership(kGroup, true);
+  }
+  void LeadByElection() {
+    reconciler_->OnRoleChange(kGroup, {.role = raft::Role::kPreCandidate});
+    LeadByTransfer();
   }
 
   const std::vector<int> growing_pauses_{0, 1, 3, 7, 15, 31, 47};
@@ -305,7 +312,35 @@ TEST_F(FailingTransferTest, ThePartitionServesLongerAfterEachFailure) {
 }
 
 TEST_F(FailingTransferTest, AnElectionThatTheTargetLosesCountsAsAFailure) {
-  EXPECT_EQ(SecondsOfTransfers(60, [this] { LoseAndRegainLeadership(3); }), growing_pauses_);
+  const auto another_wins = [this] {
+    Follow(3);
+    LeadByTransfer();
+  };
+  EXPECT_EQ(SecondsOfTransfers(60, another_wins), growing_pauses_);
+}
+
+TEST_F(FailingTransferTest, ATargetThatLeadsAndIsLostAtOnceCountsAsAFailure) {
+  const auto target_is_lost = [this] {
+    Follow(2);
+    LeadByElection();
+  };
+  EXPECT_EQ(SecondsOfTransfers(60, target_is_lost), growing_pauses_);
+}
+
+TEST_F(FailingTransferTest, ThePauseIsCountedFromTheLossOfTheLeader) {
+  SecondsOfTransfers(32);
+  Follow(2);
+  RunForSeconds(30);
+  LeadByElection();
+  EXPECT_EQ(SecondsOfTransfers(20), std::vector{15});
+}
+
+TEST_F(FailingTransferTest, ThePauseEndsOnceTheTargetHasLedForAMinute) {
+  SecondsOfTransfers(32);
+  Follow(2);
+  RunForSeconds(60);
+  LeadByElection();
+  EXPECT_EQ(SecondsOfTransfers(4), (std::vector{0, 1, 3}));
 }
 
 TEST_F(FailingTransferTest, AMoveThatNeedsAnotherLeaderPausesToo) {
@@ -313,9 +348,10 @@ TEST_F(FailingTransferTest, AMoveThatNeedsAnotherLeaderPausesToo) {
   EXPECT_EQ(SecondsOfTransfers(60), growing_pauses_);
 }
 
-TEST_F(FailingTransferTest, ThePauseEndsOnceTheTargetHasLed) {
+TEST_F(FailingTransferTest, ThePauseEndsWhenTheTargetHandsOverOnPurpose) {
   SecondsOfTransfers(32);
-  LoseAndRegainLeadership(2);
+  Follow(2);
+  LeadByTransfer();
   EXPECT_EQ(SecondsOfTransfers(4), (std::vector{0, 1, 3}));
 }
 
