@@ -89,7 +89,7 @@ Any node serves any request; the others are learnt from the one that answers. Th
 5. `default` in the profile file
 6. `127.0.0.1:7092`
 
-`--timeout` comes before a profile's `timeout`. The profile file is `~/.config/jangada/profile.yaml`; `$XDG_CONFIG_HOME` moves the folder,
+`--timeout` comes before a profile's `timeout`. The profile file is `~/.config/jangada/profile.yaml`; `$XDG_CONFIG_HOME` moves the directory,
 `$JANGADA_PROFILES` names another file. Without a file of your own, `/etc/jangada/profile.yaml` is read if it exists.
 `jangada profile show` shows what would be asked, and why.
 
@@ -110,7 +110,7 @@ A mistake in the file is reported with its line, and ends every command that nee
 
 Each setting of TLS and credentials is an option (`--tls-ca`), a variable (`$JANGADA_TLS_CA`) and a key of a profile (`tls_ca`). Options come
 first, then a profile named by `--profile`, the variables, any other profile. With `-b` or `$JANGADA_BOOTSTRAP` no profile is read, so its
-credentials go to no other cluster. Paths in a profile start at the file's folder. A password comes from a file (`-`: stdin) or from a
+credentials go to no other cluster. Paths in a profile start at the file's directory. A password comes from a file (`-`: stdin) or from a
 prompt. A user takes precedence over a client certificate; `jangada whoami` shows the result.
 
 ## Tokens of an identity provider
