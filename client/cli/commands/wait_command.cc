@@ -21,6 +21,9 @@ constexpr int64_t kUsualTimeoutMs = 60'000;
 constexpr int64_t kLookEveryUs = 100'000;
 /// One look: it must not hang on a node that does.
 constexpr int64_t kLookTimeoutMs = 5'000;
+/// Leaders get about a fifth of a look's time to answer, so a look with less time than this may
+/// report a healthy leader as silent.
+constexpr int64_t kReliableLookMs = 1'000;
 /// A cluster counts a node as live for up to 3 s after its last sign of life.
 constexpr int64_t kLivenessUs = 4'000'000;
 constexpr int64_t kProbeTimeoutMs = 1'000;
@@ -133,7 +136,9 @@ Status Wait(const Context& context, const WaitOptions& options) {
   int64_t ready_since_us = started_us;  // as the cluster reports it
   for (;;) {
     const int64_t left_ms = std::clamp<int64_t>((give_up_us - NowUs()) / 1000, 1, kLookTimeoutMs);
-    TRY_ASSIGN(missing, Look(context, options, left_ms, missing, watch));
+    TRY_ASSIGN(auto seen, Look(context, options, left_ms, missing, watch));
+    // A hurried look can end the wait, but it does not replace the reasons of an earlier one.
+    if (seen.empty() || missing.empty() || left_ms >= kReliableLookMs) missing = std::move(seen);
     if (!missing.empty()) {
       ready_since_us = NowUs();
     } else if (options.caught_up && NowUs() - ready_since_us < kLivenessUs) {
