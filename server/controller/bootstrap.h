@@ -164,7 +164,6 @@ class BootstrapDriver {
   static constexpr int64_t kRoundUs = 250'000;
   /// Rounds grow on to this while answers are outstanding at their end.
   static constexpr int64_t kLongestRoundUs = 2'000'000;
-  static constexpr int64_t kLogEveryUs = 5'000'000;
   /// Between the answer to a request for admission and the next request.
   static constexpr int64_t kAskEveryUs = 1'000'000;
   /// A node that would bootstrap a cluster by itself listens for so long first: the nodes of a

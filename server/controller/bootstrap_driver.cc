@@ -49,7 +49,7 @@ struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Imp
   bool decided_round = false;
   std::map<NodeId, ProbeAnswer> answers;
   Executor::TimerId timer = 0;
-  LogRateLimiter waits{kLogEveryUs};
+  LogRateLimiter waits;
   std::shared_ptr<ControllerClient> router;  // to register when joining
   bool joining = false;
   size_t open_requests = 0;  // for admission
@@ -144,9 +144,10 @@ void BootstrapDriver::Impl::DecideRound() {
 }
 
 void BootstrapDriver::Impl::LogWait(const std::string& why) {
-  if (waits.Note("", executor.NowUs()) == 0) return;
-  log::Info("waiting to bootstrap or join a cluster node={} reason=\"{}\"", identity.node.value(),
-            why);
+  const uint64_t times = waits.Note(why, executor.NowUs());
+  if (times == 0) return;
+  log::Info("waiting to bootstrap or join a cluster node={} reason=\"{}\" times={}",
+            identity.node.value(), why, times);
 }
 
 /// Whichever of the members leads the controller takes it up.

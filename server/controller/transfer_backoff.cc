@@ -1,5 +1,7 @@
 #include "server/controller/transfer_backoff.h"
 
+#include <string>
+
 #include "base/log.h"
 
 namespace jangada::server {
@@ -8,9 +10,11 @@ bool TransferBackoff::TryBegin(GroupId group, NodeId to, int64_t now_us) {
   Transfer& transfer = transfers_[group];
   if (transfer.to != to || transfer.has_succeeded) transfer = {.to = to};
   if (now_us < transfer.retry_at_us) return false;
-  if (const int64_t failures = transfer.backoff.failures(); failures > 0) {
-    log::Info("trying a failed transfer of leadership again group={} to={} failures={}",
-              group.value(), to.value(), failures);
+  const int64_t failures = transfer.backoff.failures();
+  const uint64_t times = failures > 0 ? retries_.Note(std::to_string(to.value()), now_us) : 0;
+  if (times > 0) {
+    log::Info("trying a failed transfer of leadership again group={} to={} failures={} times={}",
+              group.value(), to.value(), failures, times);
   }
   transfer.began_us = now_us;
   transfer.retry_at_us = now_us + transfer.backoff.NextUs();

@@ -9,6 +9,7 @@
 
 #include "base/backoff.h"
 #include "base/ids.h"
+#include "base/log_rate_limiter.h"
 #include "raft/ready.h"
 
 namespace jangada::server {
@@ -37,6 +38,7 @@ class TransferBackoff {
   };
 
   std::map<GroupId, Transfer> transfers_;
+  LogRateLimiter retries_;  // by target, since a bad link fails the transfers of all its groups
 };
 
 }  // namespace jangada::server
