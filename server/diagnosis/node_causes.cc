@@ -457,8 +457,8 @@ void FindComingAndGoing(const Assessment& all, CauseList& causes) {
   Finding added{.kind = "node_not_joined",
                 .what = "{nodes} {was added but has|were added but have} not joined",
                 .next =
-                    "start {it|them} with cluster.join: true and an empty data_dir, or: "
-                    "jangada node remove {id}"};
+                    "start {it|them} with cluster.join: true, an empty data_dir and a seed node "
+                    "that is up, or: jangada node remove {id}"};
   for (const auto& [id, node] : all.nodes) {
     if (node.state == NodeState::kUnregistered) {
       Include(id, node.member->unregistered_for_ms(), added);

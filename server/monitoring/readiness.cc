@@ -20,7 +20,7 @@ std::vector<std::string> ReasonsNotReady(const NodeLook& look) {
             " s: a write has not completed."};
   }
   if (!look.found_cluster) {
-    return {"The node has not found its cluster yet: is every seed node running?"};
+    return {"The node has not found its cluster yet: are its seed nodes running?"};
   }
   if (!look.controller_known) {
     return {"The node knows no controller: are most of the nodes running?"};

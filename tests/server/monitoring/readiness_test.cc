@@ -22,7 +22,7 @@ NodeLook Good() {
 TEST(ReadinessTest, TheFirstThingInTheWayIsNamed) {
   NodeLook look;
   EXPECT_THAT(ReasonsNotReady(look),
-              ElementsAre("The node has not found its cluster yet: is every seed node running?"));
+              ElementsAre("The node has not found its cluster yet: are its seed nodes running?"));
   look.found_cluster = true;
   EXPECT_THAT(ReasonsNotReady(look),
               ElementsAre("The node knows no controller: are most of the nodes running?"));
