@@ -109,7 +109,9 @@ constexpr Wording kSlowReads = {"disk_reads_slow",
 constexpr Wording kResending = {
     "packets_lost", "the network of {nodes} has lost packets",
     "{value} of the TCP segments that {its machine sends|their machines send} are sent again",
-    "look for errors and drops at the interface (ip -s link), and for a full link", Permille};
+    "look for errors and drops at the interface (ip -s link), and for a full link; if only one "
+    "node's link is bad, drain that node",
+    Permille};
 constexpr Wording kLosingLarge = {"large_packets_lost",
                                   "the network {where} has lost large packets",
                                   "heartbeats pass, but records do not",
@@ -117,18 +119,20 @@ constexpr Wording kLosingLarge = {"large_packets_lost",
                                   "let ICMP pass; ping -M do -s SIZE "
                                   "finds it",
                                   Percent};
-constexpr Wording kDelayed = {"link_slow", "the network {where} has been slow",
-                              "a round trip takes {value}",
-                              "check the route, the load and the losses of the link; if ping is "
-                              "quick, check the nodes' processors",
-                              Millis};
+constexpr Wording kDelayed = {
+    "link_slow", "the network {where} has been slow", "a round trip takes {value}",
+    "check the route, the load and the losses of the link; if ping is "
+    "quick, check the nodes' processors; if only one node's link is bad, drain that node",
+    Millis};
 constexpr Wording kNarrow = {"link_narrow", "the network {where} has been slow for large messages",
                              "10 KiB there and back take {value}",
                              "look for a limit of the bandwidth, other traffic or lost packets",
                              Millis};
-constexpr Wording kErratic = {
-    "link_erratic", "the network {where} is erratic", "{value} of the round trips are late",
-    "look for lost packets (ip -s link), and for bursts of other traffic", Percent};
+constexpr Wording kErratic = {"link_erratic", "the network {where} is erratic",
+                              "{value} of the round trips are late",
+                              "look for lost packets (ip -s link), and for bursts of other "
+                              "traffic; if only one node's link is bad, drain that node",
+                              Percent};
 
 }  // namespace
 
