@@ -15,7 +15,7 @@ LEADER_ANSWERS_IN_MS = 150
 
 
 class NodeWithDistantLeader(grpc.GenericRpcHandler):
-    """Node 2 has not started. The one partition is healthy, but its leader is heard only by a request that waits for it."""
+    """Node 2 has not started. The partition is healthy, but only a request that waits hears its leader."""
 
     def service(self, details):
         def handle(request, _):
@@ -35,8 +35,8 @@ class WaitTest(unittest.TestCase):
         port = server.add_insecure_port("127.0.0.1:0")
         server.start()
         self.addCleanup(lambda: server.stop(None).wait())
-        ran = subprocess.run([BIN / "jangada", "-b", f"127.0.0.1:{port}", "wait", "--ready", "--timeout", "4s", "-o", "json"],
-                             capture_output=True, text=True, timeout=60, check=False)
+        command = [BIN / "jangada", "-b", f"127.0.0.1:{port}", "wait", "--ready", "--timeout", "4s", "-o", "json"]
+        ran = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(ran.returncode, 4, ran)
         self.assertEqual(json.loads(ran.stdout)["missing"], ["node 2 has not started yet"])
 
