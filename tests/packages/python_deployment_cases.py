@@ -72,7 +72,7 @@ if __name__ == "__main__":
 """
 # PyDLL holds the interpreter's lock during the call, as uWSGI does.
 FORK_WITHOUT_HOOKS = """
-import ctypes, signal, sys, time
+import ctypes, signal, sys, threading, time
 # If a thread has asked for that lock at the fork, the interpreter itself waits for this thread in the child, for ever.
 sys.setswitchinterval(1000)
 
@@ -85,6 +85,8 @@ def in_child(work):
     assert os.waitpid(child, 0)[1] == 0
 
 def is_refused(call):
+    # A second thread may deadlock the interpreter here, depending on what the parent's threads did at the fork.
+    threading.Thread.start = lambda thread: sys.exit(f"the child has started the thread {thread.name}")
     try:
         call()
     except jangada.JangadaError as error:
@@ -111,7 +113,11 @@ client.produce(TOPIC, "started", partition=1)
 job, _ = worker.poll(), member.poll()
 queued = producer.send(TOPIC, "+1", partition=0)
 for call in (lambda: producer.send(TOPIC, "+1", partition=0), queued.result, member.poll, worker.poll, job.ack,
-             client.topics):
+             client.topics, lambda: client.produce(TOPIC, "+1"), lambda: client.consume(TOPIC),
+             lambda: client.append_at(TOPIC, 0, 0, [jangada.Message("+1")]),
+             lambda: jangada.Consumer(client, TOPIC, TOPIC).poll(),
+             lambda: jangada.Worker(client, TOPIC + "-queue", TOPIC).poll(),
+             lambda: jangada.Producer(client, transactional_id=TOPIC).begin_transaction()):
     in_child(lambda: is_refused(call))
 in_child(client.close)
 client.close()

@@ -319,6 +319,7 @@ class BaseConsumer(Generic[Key, Value]):
         subscription = self._subscription
         if self._is_the_parents:
             raise _fork.forked("a consumer that has polled")
+        _fork.current().check_may_connect()
         return subscription
 
     @property

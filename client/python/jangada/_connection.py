@@ -12,7 +12,7 @@ from typing import Any, TypeVar, cast
 import grpc
 
 from . import _fork, _green_threads
-from ._errors import JangadaError, closed
+from ._errors import closed
 from ._tls import Tls
 from ._waiting import start_thread
 
@@ -120,10 +120,7 @@ class Connection:
             if self._is_closed:
                 raise closed("client")
             if self._channel is None:
-                if not self._process.may_connect:
-                    raise JangadaError("this process was forked while gRPC was at work, and cannot use it; start uWSGI "
-                                       "with --lazy-apps or --py-call-uwsgi-fork-hooks; elsewhere fork before the "
-                                       "first call, or start processes with 'spawn'", "FORKED")
+                self._process.check_may_connect()
                 _green_threads.prepare_grpc()
                 self._process.add_connection(self)
                 options: list[tuple[str, int | str]] = [*_CHANNEL_OPTIONS]

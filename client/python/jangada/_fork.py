@@ -98,6 +98,17 @@ class Process:
         self._clients: weakref.WeakSet[Inherited] = weakref.WeakSet()
         self._partings: weakref.WeakSet[Parting] = weakref.WeakSet()
 
+    def check_may_connect(self) -> None:
+        """Call it before a thread is started, too.
+
+        After a fork without hooks, the parent's threads may still count as waiting for the interpreter's lock. A new
+        thread can then deadlock the interpreter.
+        """
+        if not self.may_connect:
+            raise JangadaError("this process was forked while gRPC was at work, and cannot use it; start uWSGI with "
+                               "--lazy-apps or --py-call-uwsgi-fork-hooks; elsewhere fork before the first call, or "
+                               "start processes with 'spawn'", "FORKED")
+
     def add_connection(self, connection: Connected) -> None:
         with self._lock:
             self._connections.add(connection)

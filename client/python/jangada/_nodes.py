@@ -86,6 +86,7 @@ class Nodes:
     def check_process(self) -> None:
         if self._process is not _fork.current():
             raise _fork.forked("this call")
+        self._process.check_may_connect()
 
     def close(self) -> None:
         if self._process is not _fork.current():

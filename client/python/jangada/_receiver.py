@@ -73,6 +73,7 @@ class Receiver:
     def check_process(self) -> None:
         if _fork.current() is not self._process:
             raise _fork.forked("a worker that has polled, and each of its jobs,")
+        self._process.check_may_connect()
 
     async def take(self, waiter: Waiter, deadline: Deadline) -> tuple[Claim, Delivery] | None:
         """None: the time is over, or it is stopped."""

@@ -49,6 +49,7 @@ class PartitionCounts:
         return lookup.count
 
     def _look_up(self, topic: str) -> _Lookup:
+        self._nodes.check_process()
         fresh = _Lookup()
         lookup = self._lookups.setdefault(topic, fresh)
         if lookup is fresh:
