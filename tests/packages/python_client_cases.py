@@ -1,4 +1,4 @@
-"""The installed Python client against three nodes. python_package_test.py and acceptance.py run this file."""
+"""The installed Python client against three nodes. acceptance.py runs this file too."""
 
 import contextlib
 import datetime

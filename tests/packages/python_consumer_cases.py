@@ -1,4 +1,4 @@
-"""The installed Python consumer against three nodes. python_package_test.py runs this file."""
+"""The installed Python consumer against three nodes."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""The installed Python consumer when nodes with the only copies of records fail. python_package_test.py runs this."""
+"""The installed Python consumer when nodes with the only copies of records fail."""
 
 import subprocess
 import unittest

@@ -3,7 +3,7 @@
   python3 -m tests.fixture.python_clients tests/packages/python_model_cases.py [--seed N] [--seeds N] [--steps N]
 
 Calls are cancelled at each of their waits in turn, callbacks fail, answers are lost, nodes hang and the process forks.
-A seed fixes the program's steps, but not their timing. python_package_test.py runs one short seed.
+A seed fixes the program's steps, but not their timing. ctest runs one short seed.
 """
 
 import argparse

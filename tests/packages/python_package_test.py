@@ -1,6 +1,7 @@
-"""The Python package: its wheel is built and unpacked outside the checkout, its types are checked, and it is used.
+"""The Python package: its wheel is built and installed, and its types are checked outside the checkout.
 
 The first run installs the tools of requirements.txt into build/python-tools, and needs Python's package registry.
+The wheel is installed there too. CMakeLists.txt then runs each python_*_cases.py with that Python.
 """
 
 import os
@@ -32,7 +33,9 @@ class PythonPackageTest(unittest.TestCase):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         run("hatchling", "build", "--target", "wheel", "--directory", cls.folder, cwd=ROOT,
             env=dict(os.environ, PATH=f"{TOOLS / 'bin'}:{os.defpath}"))
-        shutil.unpack_archive(next(cls.folder.glob("jangada-*-py3-none-any.whl")), cls.folder, "zip")
+        wheel = next(cls.folder.glob("jangada-*-py3-none-any.whl"))
+        shutil.unpack_archive(wheel, cls.folder, "zip")
+        run(TOOLS / "bin" / "pip", "install", "--no-index", "--no-deps", "--force-reinstall", wheel)
 
     def test_the_wheel_says_that_it_is_typed_and_what_it_needs(self) -> None:
         self.assertTrue((self.folder / "jangada" / "py.typed").exists())
@@ -55,46 +58,6 @@ class PythonPackageTest(unittest.TestCase):
         run(TOOLS / "bin" / "mypy", "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "cache",
             "--python-version", "3.10", "page.py", *(ROOT / "docs" / "examples" / "python").glob("*_worker.py"),
             *(f"jangada/{file.name}" for file in self.folder.glob("jangada/*.py")), cwd=self.folder)
-
-    def play(self, cases: str) -> None:
-        run(TOOLS / "bin" / "python", HERE / f"python_{cases}_cases.py", timeout=300,
-            env=dict(os.environ, PYTHONPATH=f"{self.folder}:{ROOT}"))
-
-    def test_the_client_works(self) -> None:
-        self.play("client")
-
-    def test_the_client_works_at_a_closed_node(self) -> None:
-        self.play("security")
-
-    def test_the_sources_of_tokens_work(self) -> None:
-        self.play("token_source")
-
-    def test_the_client_works_with_a_providers_tokens(self) -> None:
-        self.play("token")
-
-    def test_the_producer_works(self) -> None:
-        self.play("producer")
-
-    def test_the_consumer_works(self) -> None:
-        self.play("consumer")
-
-    def test_transactions_and_the_payments_service_work(self) -> None:
-        self.play("transaction")
-
-    def test_the_worker_and_the_mail_service_work(self) -> None:
-        self.play("worker")
-
-    def test_what_a_service_needs_works(self) -> None:
-        self.play("service")
-
-    def test_it_works_in_web_servers_and_pools(self) -> None:
-        self.play("deployment")
-
-    def test_a_failure_stops_only_what_it_concerns(self) -> None:
-        self.play("failure")
-
-    def test_all_that_it_reports_under_faults_is_true(self) -> None:
-        self.play("model")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The installed Python producer: its rules alone, and against three nodes. python_package_test.py runs this file."""
+"""The installed Python producer: its rules alone, and against three nodes."""
 
 import asyncio
 import concurrent.futures

@@ -1,4 +1,4 @@
-"""The installed Python client at a closed node. python_package_test.py runs this file."""
+"""The installed Python client at a closed node."""
 
 import os
 import time

@@ -1,4 +1,4 @@
-"""What a service needs of the installed Python package, against one node. python_package_test.py runs this file."""
+"""What a service needs of the installed Python package, against one node."""
 
 import array
 import asyncio

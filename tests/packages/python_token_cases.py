@@ -1,4 +1,4 @@
-"""The installed Python client with a provider's tokens, at real nodes. python_package_test.py runs this file."""
+"""The installed Python client with a provider's tokens, at real nodes."""
 
 import asyncio
 import multiprocessing

@@ -1,4 +1,4 @@
-"""The installed Python client's sources of tokens, with no node. python_package_test.py runs this file."""
+"""The installed Python client's sources of tokens, with no node."""
 
 import asyncio
 import contextlib

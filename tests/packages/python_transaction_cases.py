@@ -1,4 +1,4 @@
-"""Transactions of the installed Python package, and the payments service. python_package_test.py runs this file."""
+"""Transactions of the installed Python package, and the payments service."""
 
 import asyncio
 import itertools

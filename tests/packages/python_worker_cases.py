@@ -1,4 +1,4 @@
-"""The installed Python package's workers of queues, and the mail service. python_package_test.py runs this file."""
+"""The installed Python package's workers of queues, and the mail service."""
 
 import asyncio
 import contextlib
