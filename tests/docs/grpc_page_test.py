@@ -57,7 +57,7 @@ def agrees(shown, real):
 def make_grpcurl():
     """Built by Go once, and kept beside the build."""
     folder = workshop.BUILD / "tools"
-    subprocess.run([workshop.ROOT / "scripts" / "lib" / "grpcurl.sh", folder], check=True, timeout=280)
+    subprocess.run([workshop.ROOT / "scripts" / "lib" / "grpcurl.sh", folder], check=True, timeout=900)
     return folder
 
 
