@@ -43,6 +43,9 @@ class SimNetwork {
   SimNetwork(World& world, Reached& reached)
       : world_(world), reached_(reached), random_(world.Stream(0x6e6574)) {}
 
+  /// A link counts as congested with as many waiting bytes as in the product.
+  void UseRealSizes() { congested_bytes_ = server::kCongestedBytes; }
+
   // ---- processes ----
   /// The process listens at this address; its machine has no other any more.
   void Attach(NodeId node, const server::Endpoint& address, NodeNetwork* end);
@@ -73,6 +76,7 @@ class SimNetwork {
   World& world() { return world_; }
   Reached& reached() { return reached_; }
   Random& random() { return random_; }
+  size_t congested_bytes() const { return congested_bytes_; }
   NodeNetwork* End(NodeId node) const;
   /// Whose machine has the address; nullopt: nobody's.
   std::optional<NodeId> HostOf(const server::Endpoint& address) const;
@@ -102,6 +106,7 @@ class SimNetwork {
   World& world_;
   Reached& reached_;
   Random random_;
+  size_t congested_bytes_ = 32 << 10;  // so low that the small records of a run reach it
   uint64_t frames_ = 0;
   uint64_t last_instance_ = 0;
   uint64_t last_change_ = 0;

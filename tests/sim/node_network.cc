@@ -130,13 +130,11 @@ void NodeNetwork::Flush() {
   }
 }
 
-/// Records are small here, and so is what a line is full with.
 bool NodeNetwork::IsCongested(NodeId to) const {
-  constexpr size_t kBytes = 32 << 10;
   const auto link = links_.find(to);
   if (link == links_.end()) return false;
   return link->second->connections[static_cast<size_t>(ConnectionClass::kBulk)]->outbox.bytes() >=
-         kBytes;
+         network_.congested_bytes();
 }
 
 /// Writes what waits as one frame, if none is on its way out: what gathers meanwhile is the next.

@@ -52,6 +52,7 @@ class PaceTest : public testing::Test, public Judge {
   };
 
   void SetUp() override {
+    cluster_.network().UseRealSizes();
     for (const NodeId id : cluster_.ids()) {
       cluster_.node(id).clock().Synchronize();
       cluster_.node(id).disk().UseRealSizes();
