@@ -6,6 +6,7 @@ import io
 import itertools
 import os
 import re
+import time
 import unittest
 from collections.abc import Callable
 from unittest import mock
@@ -111,6 +112,19 @@ class ClientTest(ClusterCase):
             tunnelled.kill(1)
             self.refused("UNAVAILABLE", client.delete_topic, self.topic)
         self.assertIn(self.topic, self.client.topics())
+
+    def test_no_retry_begins_without_time_for_its_answer(self) -> None:
+        errors = itertools.chain([JangadaError("try again", "UNAVAILABLE", retriable=True)],
+                                 itertools.repeat(JangadaError("late", "TIMEOUT", retriable=True, maybe_done=True)))
+        self.client.topics()
+        deadline = time.monotonic() + 8
+
+        def fail_shortly_before_the_deadline(*_: object) -> None:
+            time.sleep(max(0, deadline - 0.4 - time.monotonic()))
+            raise next(errors)
+
+        error = self.refused("UNAVAILABLE", lambda: self.client._nodes.call(fail_shortly_before_the_deadline, None, 8))
+        self.assertFalse(error.maybe_done)
 
     def test_a_topic_that_is_created_again_takes_records(self) -> None:
         self.client.produce(self.topic, "old", partition=0)

@@ -27,6 +27,7 @@ from ._watchdog import Watchdog
 from .v1 import admin_pb2
 
 ATTEMPT_SECONDS = 10.0  # a call without an answer is given up after this long, or after a third of a shorter timeout
+LAST_ATTEMPT_SECONDS = 1.0  # a retry begins only if this much is left, or a tenth of a shorter timeout
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
 PROBE_SECONDS = 2.0  # how long a call whose node hung waits for the probes, before it tries that node again
 REFRESH_SECONDS = 10.0  # an older list of the nodes is asked for again, before the next call
@@ -200,7 +201,10 @@ class Nodes:
              timeout: float | None = None) -> T:
         """Repeats attempt(node, seconds) until it succeeds, is refused for good, or the timeout is over."""
         self.check_process()
-        deadline = time.monotonic() + (self.timeout if timeout is None else timeout)
+        timeout = self.timeout if timeout is None else timeout
+        deadline = time.monotonic() + timeout
+        # A retry without time for its answer would replace the node's error by a timeout whose outcome is unknown.
+        retry_until = deadline - PAUSE_SECONDS - max(PAUSE_SECONDS, min(LAST_ATTEMPT_SECONDS, timeout / 10))
         maybe_done = False
         faults: dict[Node, str | None] = {}  # of TLS, by the nodes to which no connection was made
         diagnosed_at = 0.0
@@ -232,13 +236,13 @@ class Nodes:
                     may_pass = self.reached_a_node or len(faults) < len(self._all)
                     error = JangadaError(fault, "PERMISSION_DENIED", retriable=may_pass)
             error.maybe_done = maybe_done = maybe_done or error.maybe_done
-            if not error.retriable or time.monotonic() + 2 * PAUSE_SECONDS >= deadline:
+            if not error.retriable or time.monotonic() >= retry_until:
                 raise error
             if on_retry:
                 on_retry(error)
             now = time.monotonic()
             # A node that refuses at once costs nothing to try again; one that hangs costs another attempt.
-            self.pass_over(node, min(PROBE_SECONDS, now - began, deadline - now - 2 * PAUSE_SECONDS))
+            self.pass_over(node, min(PROBE_SECONDS, now - began, retry_until - now))
 
     def change(self, attempt: Callable[[Node, float], T]) -> T:
         """`call` for what is done only once, as a topic is created. It goes to a node that has just answered."""
