@@ -38,6 +38,8 @@ class TokenTest(unittest.TestCase):
         self.name = self.id().rpartition(".")[2][:60]
         self.provider.lifetime, self.provider.is_away = 300, False
         self.provider.groups["billing"] = ["services"]
+        # A client's close does not wait for a renewal that is under way, and its request must not count for this test.
+        wait_until(lambda: all(one.name != "jangada-token" for one in threading.enumerate()), WAIT, "earlier renewals")
         self.provider.requests.clear()
 
     def options(self, **source: Any) -> dict[str, Any]:
