@@ -211,11 +211,7 @@ TEST_P(SlowElectionTest, LeadersLeaveASilentNodeAndReturnInFewTerms) {
     const raft::Term before = SumOfTerms(other);
     cluster_.node(silent).Pause();
     const int64_t within_us = (2 * swarm_.config.raft.election_timeout_ms * kMs) + (7 * sync_us);
-    const auto have_all_left = [&] { return count_ready(false) == kPartitions; };
-    if (!driver_.RunUntil(within_us, have_all_left)) {
-      EXPECT_TRUE(driver_.RunUntil(3 * sync_us, have_all_left));
-      EXPECT_GT(SumOfTerms(other) - before, led) << "only a repeated election may take longer";
-    }
+    EXPECT_TRUE(driver_.RunUntil(within_us, [&] { return count_ready(false) == kPartitions; }));
     cluster_.node(silent).Resume();
     driver_.RunFor(60 * kSecond);
     EXPECT_EQ(count_ready(true), led);
