@@ -22,14 +22,23 @@ inline uint32_t TestedFormat() {
   return format == nullptr ? 5 : static_cast<uint32_t>(std::atoi(format));
 }
 
+/// `text` as many whole times as it takes to fill `bytes`. Tests are compiled without optimisation,
+/// where appending it once for each time would take most of their run.
+inline std::string RepeatedToFill(std::string text, size_t bytes) {
+  const size_t length = (bytes + text.size() - 1) / text.size() * text.size();
+  while (text.size() < length) text += text;
+  text.resize(length);
+  return text;
+}
+
 /// A batch of `count` records of `value_bytes` each, at timestamps first_ms, first_ms + 1, ...
 inline Bytes MakeBatch(int count, size_t value_bytes, int64_t first_ms) {
   BatchBuilder builder;
   for (int i = 0; i < count; ++i) {
     Record record;
     record.timestamp_ms = first_ms + i;
-    std::string value;  // unlike every other record's
-    while (value.size() < value_bytes) value += std::to_string(record.timestamp_ms) + ",";
+    // Unlike every other record's.
+    std::string value = RepeatedToFill(std::to_string(record.timestamp_ms) + ",", value_bytes);
     value.resize(value_bytes);
     record.value = std::move(value);
     builder.Add(record);

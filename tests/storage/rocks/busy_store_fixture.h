@@ -34,9 +34,7 @@ class BusyStore {
   /// An entry of one record, whose value repeats `text`.
   static raft::Entry EntryOf(raft::Index index, size_t bytes, std::string_view text = "x") {
     Record record;
-    std::string value;
-    while (value.size() < bytes) value += std::string(text) + std::to_string(index) + ".";
-    record.value = std::move(value);
+    record.value = RepeatedToFill(std::string(text) + std::to_string(index) + ".", bytes);
     BatchBuilder builder;
     builder.Add(record);
     return {index,           1, raft::EntryType::kRecords, static_cast<int64_t>(index) - 1, 1,
