@@ -22,14 +22,15 @@ constexpr size_t kFirehoseBytes = 120'000;
 constexpr const char* kLength = "length of the files";
 
 /// Each kept entry is followed by so many of the firehose, which expire soon. Answers the traffic.
-uint64_t Age(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept) {
+uint64_t Age(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept,
+             raft::Index kept_per_trim = 4) {
   raft::Entry firehose = BusyStore::EntryOf(1, kFirehoseBytes);
   for (raft::Index index = 1; index <= kept; ++index) {
     store.Append(kUntouched, BusyStore::EntryOf(index, kKeptBytes));
     for (raft::Index i = 0; i < firehose_per_kept; ++i, ++firehose.index, ++firehose.base_offset) {
       store.Append(kFirehose, firehose);
     }
-    if (index % 4 == 0 || index == kept) store.TrimTo(kFirehose, firehose.index - 1);
+    if (index % kept_per_trim == 0 || index == kept) store.TrimTo(kFirehose, firehose.index - 1);
   }
   return kept * (kKeptBytes + firehose_per_kept * kFirehoseBytes);
 }
@@ -55,13 +56,18 @@ int64_t ReadCalls() {
   return count;
 }
 
+/// Every store is trimmed after the same traffic, and the tidier has no work between two trims.
+/// With more frequent trims a slow machine would make many small passes, each of which copies the
+/// survivors of the last one again, and the store with little traffic would run out of credit.
 std::map<std::string, int64_t> CostsAfterAgeing(raft::Index firehose_per_kept) {
   constexpr raft::Index kEntries = 256;
+  constexpr raft::Index kFirehosePerTrim = 60;
   BusyStore store;
   store.options.compaction_step_bytes = 256 << 10;  // and with it the MANIFEST's limit
   store.options.segments.punch_after_us = 300'000;
   store.Start();
-  const uint64_t traffic = Age(store, kEntries, firehose_per_kept);
+  const uint64_t traffic =
+      Age(store, kEntries, firehose_per_kept, kFirehosePerTrim / firehose_per_kept);
   EXPECT_TRUE(Eventually([&] { return IsTidy(store, kEntries); })) << store.Files(".seg").size();
   EXPECT_LT(store.moved_bytes(), traffic / 5);
   std::cout << "traffic " << traffic << ", moved " << store.moved_bytes() << "\n";
