@@ -97,6 +97,7 @@ class KeysTest(unittest.TestCase):
         self.await_status("no keys of an identity provider")
         self.provider.is_away = False
         wait_until(lambda: self.outcome(self.provider.token("alice")) == ALICE, PATIENCE, "the keys to come")
+        self.cluster.stop()  # a node uses new keys at once, and has saved them by the time it has stopped
         self.assertIn("AQAB", copy.read_text())
 
     def test_a_provider_that_hangs_delays_no_other_and_no_stop(self):
