@@ -60,7 +60,7 @@ Status OpenAt(const std::string& address, ConnectionAcceptor* shared) {
   if (opened.ok()) return {};
   return Error{ErrorCode::kUnavailable,
                "Cannot listen for gRPC clients at " + address + ": " + opened.error().message +
-                   "; stop the other process or configure another address."};
+                   "; stop the other process or configure another address with grpc.listen."};
 }
 
 /// gRPC receives a whole message before it checks its size, and before the gate sees the caller. It

@@ -147,9 +147,10 @@ void PeerTransport::FlushAfterTurnsOf(Shard& shard) {
 Status PeerTransport::Start(const Endpoint& listen) {
   CHECK(impl_->server == nullptr);
   if (const Status opened = impl_->listener.Open(listen.host, listen.port); !opened.ok()) {
-    return Error{opened.error().code,
-                 "cannot listen for peers on " + listen.ToString() + " (" + opened.error().message +
-                     "); stop the process that holds the port, or set another one"};
+    return Error{
+        opened.error().code,
+        "cannot listen for peers on " + listen.ToString() + " (" + opened.error().message +
+            "); stop the process that holds the port, or set another one with peer.listen"};
   }
   grpc::ServerBuilder builder;
   for (const auto& [name, value] : CommonChannelArguments())
