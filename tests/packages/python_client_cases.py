@@ -158,6 +158,8 @@ class ClientTest(ClusterCase):
         self.assertRaisesRegex(TypeError, "not dict", self.client.produce, self.topic, {})
         self.assertRaisesRegex(ValueError, "not 'first'", self.values, start="first")
         self.assertRaisesRegex(ValueError, "host:port", jangada.Client, "http://127.0.0.1:1")
+        for timeout in (None, "30", 0, float("nan")):
+            self.assertRaisesRegex(ValueError, "timeout is a number of seconds", jangada.Client, timeout=timeout)
         self.client.produce(self.topic, "fine")
         self.assertEqual(self.values(), [b"fine"])
 
