@@ -107,6 +107,8 @@ in_child(lambda: unused.poll()[0])
 in_child(lambda: is_refused(transactional.begin_transaction))
 """
 BUSY_PARENT = """
+import asyncio, jangada.aio
+aio_client = jangada.aio.Client()
 producer, member = jangada.Producer(client, linger=600), jangada.Consumer(client, TOPIC, TOPIC)
 worker = jangada.Worker(client, TOPIC + "-queue", TOPIC)
 client.produce(TOPIC, "started", partition=1)
@@ -115,6 +117,7 @@ queued = producer.send(TOPIC, "+1", partition=0)
 for call in (lambda: producer.send(TOPIC, "+1", partition=0), queued.result, member.poll, worker.poll, job.ack,
              client.topics, lambda: client.produce(TOPIC, "+1"), lambda: client.consume(TOPIC),
              lambda: client.append_at(TOPIC, 0, 0, [jangada.Message("+1")]),
+             lambda: asyncio.run(aio_client.topics()), lambda: asyncio.run(aio_client.end_offsets(TOPIC)),
              lambda: jangada.Consumer(client, TOPIC, TOPIC).poll(),
              lambda: jangada.Worker(client, TOPIC + "-queue", TOPIC).poll(),
              lambda: jangada.Producer(client, transactional_id=TOPIC).begin_transaction()):

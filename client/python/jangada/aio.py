@@ -6,10 +6,10 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterable, Mapping, Sequence
-from typing import Any, TypeVar
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterable, Mapping, Sequence
+from typing import Any, ParamSpec, TypeVar
 
-from . import _admin, _queues
+from . import _admin, _fork, _queues
 from ._base import BaseClient, BaseConsumer, BaseProducer
 from ._conditional import AppendOutcome
 from ._delivery import AsyncDelivery as Delivery
@@ -24,7 +24,15 @@ from ._worker import BaseWorker, Job
 __all__ = ["Client", "Consumer", "Delivery", "Producer", "Worker"]
 
 Self = TypeVar("Self")
+P = ParamSpec("P")
+T = TypeVar("T")
 _RECORDS_PER_TURN = 500  # then other tasks run
+
+
+async def _in_thread(call: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    """Makes a blocking call, unless this is a forked process in which no thread may start."""
+    _fork.current().check_may_connect()
+    return await asyncio.to_thread(call, *args, **kwargs)
 
 
 class Client(BaseClient):
@@ -40,19 +48,19 @@ class Client(BaseClient):
         await self._close(ASYNCIO, None, is_failing=kind is not None, has_finished_work=kind is None)
 
     async def whoami(self) -> _admin.Principal:
-        return await asyncio.to_thread(_admin.whoami, self._nodes)
+        return await _in_thread(_admin.whoami, self._nodes)
 
     async def create_topic(self, name: str, *, partitions: int = 1, replicas: int | None = None,
                            configs: _admin.Settings | None = None, exist_ok: bool = False) -> None:
-        await asyncio.to_thread(_admin.create_topic, self._nodes, name, partitions, replicas, configs, exist_ok)
+        await _in_thread(_admin.create_topic, self._nodes, name, partitions, replicas, configs, exist_ok)
         self._counts.forget(name)
 
     async def delete_topic(self, name: str) -> None:
-        await asyncio.to_thread(_admin.delete_topic, self._nodes, name)
+        await _in_thread(_admin.delete_topic, self._nodes, name)
         self._read.forget(name)
 
     async def topics(self) -> dict[str, int]:
-        return await asyncio.to_thread(_admin.topics, self._nodes)
+        return await _in_thread(_admin.topics, self._nodes)
 
     async def produce(self, topic: str, value: Data, *, key: Data = None, headers: Headers = (),
                       timestamp_ms: int | None = None, partition: int | None = None) -> Position:
@@ -63,14 +71,14 @@ class Client(BaseClient):
 
     async def append_at(self, topic: str, partition: int, expected_offset: int,
                         messages: Iterable[Message]) -> AppendOutcome:
-        return await asyncio.to_thread(self._conditional.append_at, topic, partition, expected_offset, list(messages))
+        return await _in_thread(self._conditional.append_at, topic, partition, expected_offset, list(messages))
 
     async def consume(self, topic: str, *, start: Start = "beginning", partitions: Sequence[int] | None = None,
                       follow: bool = False, out_of_range: OutOfRange = "error",
                       isolation: Isolation = "read_committed") -> AsyncGenerator[Record, None]:
         """Start and end are fixed when the iteration begins."""
         nodes, options = self._nodes, ReadOptions(out_of_range, isolation)
-        reading = await asyncio.to_thread(read_topic, nodes, topic, start, partitions, follow, options)
+        reading = await _in_thread(read_topic, nodes, topic, start, partitions, follow, options)
         self._read.note(topic, reading.topic_ids[topic])
         news = Signal()
         ahead = ReadAhead(nodes, lambda: news.set())
@@ -93,29 +101,29 @@ class Client(BaseClient):
             ahead.cancel()
 
     async def end_offsets(self, topic: str, *, isolation: Isolation = "read_committed") -> dict[int, int]:
-        return await asyncio.to_thread(_admin.end_offsets, self._nodes, topic, isolation)
+        return await _in_thread(_admin.end_offsets, self._nodes, topic, isolation)
 
     async def commit(self, group: str, topic: str, offsets: Mapping[int, int]) -> None:
-        await asyncio.to_thread(_admin.commit, self._nodes, group, topic, self._read.id_of(topic), offsets)
+        await _in_thread(_admin.commit, self._nodes, group, topic, self._read.id_of(topic), offsets)
 
     async def committed(self, group: str, topic: str) -> dict[int, int]:
-        return await asyncio.to_thread(_admin.committed, self._nodes, group, topic)
+        return await _in_thread(_admin.committed, self._nodes, group, topic)
 
     async def lag(self, group: str) -> dict[TopicPartition, int]:
-        return await asyncio.to_thread(_admin.lag, self._nodes, group)
+        return await _in_thread(_admin.lag, self._nodes, group)
 
     async def create_queue(self, name: str, topics: str | Sequence[str], *, start: Place | None = None,
                            configs: _queues.QueueSettings | None = None) -> None:
-        await asyncio.to_thread(_queues.create, self._nodes, name, topics, start, configs)
+        await _in_thread(_queues.create, self._nodes, name, topics, start, configs)
 
     async def alter_queue(self, name: str, configs: _queues.QueueSettings) -> None:
-        await asyncio.to_thread(_queues.alter, self._nodes, name, configs)
+        await _in_thread(_queues.alter, self._nodes, name, configs)
 
     async def describe_queue(self, name: str) -> _queues.QueueDescription:
-        return await asyncio.to_thread(_queues.describe, self._nodes, name)
+        return await _in_thread(_queues.describe, self._nodes, name)
 
     async def delete_queue(self, name: str) -> None:
-        await asyncio.to_thread(_queues.delete, self._nodes, name)
+        await _in_thread(_queues.delete, self._nodes, name)
 
 
 class Consumer(BaseConsumer[Key, Value]):
@@ -131,7 +139,7 @@ class Consumer(BaseConsumer[Key, Value]):
         return await self._own().poll(ASYNCIO, poller, timeout, max_records)
 
     async def lag(self) -> dict[TopicPartition, int]:
-        return await asyncio.to_thread(self._own().lag)
+        return await _in_thread(self._own().lag)
 
     async def __aiter__(self) -> AsyncIterator[Record[Key, Value]]:
         while not self.closed:
