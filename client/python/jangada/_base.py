@@ -2,13 +2,12 @@
 
 import functools
 import math
-import numbers
 import os
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Generic
+from typing import Any, Generic, SupportsFloat
 
 from . import _fork
 from ._conditional import ConditionalWriter
@@ -74,7 +73,7 @@ class BaseClient:
         addresses = [one.strip() for one in (bootstrap.split(",") if isinstance(bootstrap, str) else bootstrap)]
         if not addresses or not all(re.fullmatch(r"[^\s/,]+:\d{1,5}", address) for address in addresses):
             raise ValueError(f"bootstrap is host:port of one or more nodes, such as 127.0.0.1:7092, not {bootstrap!r}")
-        if not isinstance(timeout, numbers.Real) or not timeout > 0:
+        if not isinstance(timeout, SupportsFloat) or not timeout > 0:
             raise ValueError(f"timeout is a number of seconds above 0, not {timeout!r}")
         source = choose_source(oidc, token_file, token_callback, has_login=bool(user or password or password_file))
         security = choose(addresses, tls=tls, folder=tls_dir, ca=tls_ca, cert=tls_cert, key=tls_key, source=source,
