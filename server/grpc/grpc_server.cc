@@ -30,6 +30,7 @@
 #include "server/grpc/queues/queue_service.h"
 #include "server/grpc/services.h"
 #include "server/net/grpc_port.h"
+#include "server/net/sockets.h"
 #include "server/security/security.h"
 
 namespace jangada::server {
@@ -59,8 +60,7 @@ Status OpenAt(const std::string& address, ConnectionAcceptor* shared) {
   if (parsed) opened = shared->Open(parsed->host, parsed->port);
   if (opened.ok()) return {};
   return Error{ErrorCode::kUnavailable,
-               "Cannot listen for gRPC clients at " + address + ": " + opened.error().message +
-                   "; stop the other process or configure another address with grpc.listen."};
+               CannotListen("gRPC clients", address, opened.error(), "grpc.listen")};
 }
 
 /// gRPC receives a whole message before it checks its size, and before the gate sees the caller. It

@@ -83,7 +83,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
   Impl(HttpPages its_pages, const HttpLimits& its_limits)
       : pages(std::move(its_pages)), limits(its_limits) {}
 
-  asio::awaitable<void> Accept();
+  asio::awaitable<void> Accept(tcp::acceptor& acceptor);
   /// `connection` has so much time for what it does next.
   static void ExpireAfter(const std::shared_ptr<Connection>& connection, int64_t us);
   void Admit(tcp::socket socket);
@@ -115,13 +115,14 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
   // Constant after Start.
   HttpLimits limits;
   HttpHandler* handler = nullptr;
-  bool loopback = false;
+  bool loopback = false;  // all of its addresses are
+  uint16_t port = 0;
   const TlsContext* tls = nullptr;
   TlsMode tls_mode = TlsMode::kOff;
   ClientCertificates client_certificates = ClientCertificates::kNone;
 
   asio::io_context io{1};
-  tcp::acceptor acceptor{io};
+  std::list<tcp::acceptor> acceptors;  // one for each address of the host
   std::thread thread;
 
   // Owned by the thread. The one that has waited longest comes first.
@@ -134,7 +135,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
 
 // ---- connections ----
 
-asio::awaitable<void> HttpServer::Impl::Accept() {
+asio::awaitable<void> HttpServer::Impl::Accept(tcp::acceptor& acceptor) {
   while (acceptor.is_open()) {
     auto [error, socket] = co_await acceptor.async_accept(kAwait);
     if (error == asio::error::operation_aborted) co_return;
@@ -389,7 +390,7 @@ asio::awaitable<void> HttpServer::Impl::Linger(const std::shared_ptr<Connection>
 
 void HttpServer::Impl::CloseAll() {
   error_code ignored;
-  acceptor.close(ignored);
+  for (tcp::acceptor& acceptor : acceptors) acceptor.close(ignored);
   for (const auto& connection : connections) connection->Close();
 }
 
@@ -416,40 +417,29 @@ void HttpServer::SetTls(const TlsContext* tls, TlsMode mode,
 
 Status HttpServer::Start(const std::string& host, uint16_t port) {
   CHECK(!impl_->thread.joinable());
-  const std::string address = host + ":" + std::to_string(port);
-  const auto refuse = [&address, port](const error_code& error) {
-    const std::string why = error == asio::error::address_in_use
-                                ? "port " + std::to_string(port) + " is in use by another process"
-                                : error.message();
+  const Result<Listening> listening = ListenOn(host, port, tcp::acceptor::max_listen_connections);
+  if (!listening.ok()) {
+    const bool is_ipv6 = host.find(':') != std::string::npos;
+    const std::string address = (is_ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
     return Error{ErrorCode::kUnavailable,
-                 "Cannot listen for HTTP at " + address + ": " + why +
-                     "; stop the other process or configure another address with http.listen."};
-  };
-  error_code error;
-  const auto found = tcp::resolver(impl_->io).resolve(
-      host, std::to_string(port), tcp::resolver::passive | tcp::resolver::numeric_service, error);
-  if (error) return refuse(error);
-  const tcp::endpoint endpoint = found.begin()->endpoint();
-  impl_->loopback = IsLoopbackHost(endpoint.address().to_string());
-  tcp::acceptor& acceptor = impl_->acceptor;
-  // Alone on its port (SO_REUSEPORT stays off); SO_REUSEADDR only forgives what a past process
-  // left behind.
-  acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
-  if (error) return refuse(error);
-  asio::co_spawn(impl_->io, impl_->Accept(), asio::detached);
+                 CannotListen("HTTP", address, listening.error(), "http.listen")};
+  }
+  impl_->port = listening->port;
+  for (const int fd : listening->sockets) {
+    impl_->acceptors.emplace_back(impl_->io, IsIpv6Socket(fd) ? tcp::v6() : tcp::v4(), fd);
+    asio::co_spawn(impl_->io, impl_->Accept(impl_->acceptors.back()), asio::detached);
+  }
+  impl_->loopback = std::ranges::all_of(impl_->acceptors, [](const tcp::acceptor& acceptor) {
+    error_code ignored;
+    return IsLoopbackHost(acceptor.local_endpoint(ignored).address().to_string());
+  });
   impl_->thread = std::thread([impl = impl_.get()] { impl->io.run(); });
   pthread_setname_np(impl_->thread.native_handle(), "http");
   log::Info("listening for http address={} port={}", host, this->port());
   return {};
 }
 
-uint16_t HttpServer::port() const {
-  error_code ignored;
-  return impl_->acceptor.local_endpoint(ignored).port();
-}
+uint16_t HttpServer::port() const { return impl_->port; }
 
 void HttpServer::Stop() {
   if (!impl_->thread.joinable()) return;

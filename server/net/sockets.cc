@@ -12,22 +12,23 @@
 #include <charconv>
 #include <cstring>
 #include <memory>
+#include <set>
 
 #include "base/check.h"
 
 namespace jangada::server {
 namespace {
 
-constexpr int kBacklog = 1024;
+constexpr const char* kIsInUse = " is in use by another process";
 
 /// A listening socket, or the errno that says why there is none, negated.
-int ListenOn(const addrinfo& address) {
+int ListenOn(const addrinfo& address, int backlog) {
   const int fd = socket(address.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return -errno;
   SetOption(fd, SOL_SOCKET, SO_REUSEADDR, 1);
   if (address.ai_family == AF_INET6) SetOption(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
   const bool listening =
-      bind(fd, address.ai_addr, address.ai_addrlen) == 0 && listen(fd, kBacklog) == 0;
+      bind(fd, address.ai_addr, address.ai_addrlen) == 0 && listen(fd, backlog) == 0;
   if (listening) return fd;
   const int error = errno;
   close(fd);
@@ -55,16 +56,17 @@ void SetPort(addrinfo* address, uint16_t port) {
 }
 
 /// Adds to `listening`; the errno of an address that is here and can't be had, or 0.
-int ListenOnAll(addrinfo* addresses, Listening* listening, int* not_here) {
+int ListenOnAll(addrinfo* addresses, int backlog, Listening* listening) {
+  std::set<std::string> seen;  // /etc/hosts may list an address twice
   for (addrinfo* address = addresses; address != nullptr; address = address->ai_next) {
-    // One port for all of the name's addresses.
-    if (!listening->sockets.empty()) SetPort(address, listening->port);
-    const int fd = ListenOn(*address);
-    if (fd < 0 && !IsNotHere(-fd)) return -fd;
-    if (fd < 0) {
-      *not_here = -fd;
+    if (!seen.emplace(reinterpret_cast<char*>(address->ai_addr), address->ai_addrlen).second) {
       continue;
     }
+    // One port for all of the name's addresses.
+    if (!listening->sockets.empty()) SetPort(address, listening->port);
+    const int fd = ListenOn(*address, backlog);
+    if (fd < 0 && !IsNotHere(-fd)) return -fd;
+    if (fd < 0) continue;
     listening->sockets.push_back(fd);
     listening->port = PortOf(fd);
   }
@@ -108,7 +110,7 @@ std::optional<FarEnd> ParseFarEnd(const std::string& peer) {
   return FarEnd{address, port};
 }
 
-Result<Listening> ListenOn(const std::string& host, uint16_t port) {
+Result<Listening> ListenOn(const std::string& host, uint16_t port, int backlog) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE;
@@ -118,15 +120,28 @@ Result<Listening> ListenOn(const std::string& host, uint16_t port) {
   }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, freeaddrinfo);
   Listening listening;
-  int not_here = 0;
-  int error = ListenOnAll(found, &listening, &not_here);
-  if (error == 0 && listening.sockets.empty()) error = not_here;
+  const int error = ListenOnAll(found, backlog, &listening);
+  if (error == 0 && listening.sockets.empty()) {
+    return Error{ErrorCode::kFailedPrecondition, "this machine has no such address"};
+  }
   if (error == 0) return listening;
   for (const int fd : listening.sockets) close(fd);
-  return Error{ErrorCode::kFailedPrecondition,
-               error == EADDRINUSE
-                   ? "port " + std::to_string(port) + " is in use by another process"
-                   : std::strerror(error)};
+  return Error{ErrorCode::kFailedPrecondition, error == EADDRINUSE
+                                                   ? "port " + std::to_string(port) + kIsInUse
+                                                   : std::strerror(error)};
+}
+
+std::string CannotListen(const std::string& for_whom, const std::string& address,
+                         const Error& reason, const std::string& option) {
+  return "Cannot listen for " + for_whom + " at " + address + ": " + reason.message +
+         (reason.message.ends_with(kIsInUse) ? "; stop that process or " : "; ") +
+         "configure another address with " + option + ".";
+}
+
+bool IsIpv6Socket(int fd) {
+  int family = 0;
+  socklen_t length = sizeof family;
+  return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &family, &length) == 0 && family == AF_INET6;
 }
 
 ino_t SocketOf(int fd) {

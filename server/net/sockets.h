@@ -1,5 +1,5 @@
-// What the listening ends of the gRPC ports ask of the system: sockets on all addresses of a name,
-// and who is at the other end of a connection.
+// What the listeners ask of the system: sockets on all addresses of a name, and who is at the other
+// end of a connection.
 #pragma once
 
 #include <sys/types.h>
@@ -34,7 +34,13 @@ struct Listening {
 /// On every address of the host's name that this machine has (port 0: any free one). The error is
 /// the reason alone: the machine has none of them, or one can't be had ("port 7092 is in use by
 /// another process").
-Result<Listening> ListenOn(const std::string& host, uint16_t port);
+Result<Listening> ListenOn(const std::string& host, uint16_t port, int backlog = 1024);
+
+/// The message for a failure of ListenOn, with what to do about it. `option` sets the address.
+std::string CannotListen(const std::string& for_whom, const std::string& address,
+                         const Error& reason, const std::string& option);
+
+bool IsIpv6Socket(int fd);
 
 /// Tells a socket from a later file with its descriptor; 0: the descriptor is no socket.
 ino_t SocketOf(int fd);

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/shard.h"
 #include "server/net/grpc_port.h"
+#include "server/net/sockets.h"
 #include "server/peer/echo.h"
 #include "server/peer/peer_calls.h"
 #include "server/peer/peer_context.h"
@@ -147,10 +148,8 @@ void PeerTransport::FlushAfterTurnsOf(Shard& shard) {
 Status PeerTransport::Start(const Endpoint& listen) {
   CHECK(impl_->server == nullptr);
   if (const Status opened = impl_->listener.Open(listen.host, listen.port); !opened.ok()) {
-    return Error{
-        opened.error().code,
-        "cannot listen for peers on " + listen.ToString() + " (" + opened.error().message +
-            "); stop the process that holds the port, or set another one with peer.listen"};
+    return Error{opened.error().code,
+                 CannotListen("peers", listen.ToString(), opened.error(), "peer.listen")};
   }
   grpc::ServerBuilder builder;
   for (const auto& [name, value] : CommonChannelArguments())

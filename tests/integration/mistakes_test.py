@@ -219,6 +219,7 @@ class MistakesTest(CliTest):
             said = self.ends(f"{door.lower()}.listen=127.0.0.1:{busy}")
             self.assertIn(str(busy), said)
             self.assertIn("in use", said.lower())
+            self.assertIn(f"stop that process or configure another address with {door.lower()}.listen", said)
 
     def test_an_unreadable_data_folder(self):
         file = self.folder / "a-file"

@@ -275,19 +275,5 @@ TEST(WatchTest, ABusyHttpPortIsRefusedWithItsNumber) {
   EXPECT_EQ(Body(Get(HttpPort(cluster, 1), "/healthz")), "alive\n");
 }
 
-TEST(WatchTest, ABusyPortIsRefusedWithTheNameOfItsOption) {
-  TestCluster cluster(1);
-  ASSERT_TRUE(cluster.StartAndServe());
-  const std::string busy = "127.0.0.1:" + std::to_string(cluster.http_port(1));
-  for (const std::string option : {"grpc.listen", "peer.listen", "kafka.listen", "http.listen"}) {
-    std::vector<std::string> settings = {(option + "=").append(busy)};
-    if (option == "peer.listen") settings.push_back("cluster.founders=1@" + busy);
-    TestCluster other(1, settings);
-    other.StartAll();
-    EXPECT_EQ(other.WaitForEnd(1), 1);
-    EXPECT_THAT(other.Log(1), ::testing::ContainsRegex("in use[^\n]*" + option));
-  }
-}
-
 }  // namespace
 }  // namespace jangada::integration

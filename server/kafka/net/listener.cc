@@ -20,6 +20,7 @@
 #include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
 #include "server/net/connection_table.h"
+#include "server/net/sockets.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -191,26 +192,19 @@ Listener::~Listener() {
 Status Listener::Listen(const Endpoint& at, ListenerPolicy policy) {
   CHECK(!impl_->started);
   CHECK(policy.tls == TlsMode::kOff || impl_->options.tls != nullptr);
-  const char* option = policy.name.empty() ? "kafka.listen." : "address in kafka.listeners.";
-  error_code error;
-  const auto cannot = [&] {
+  const Result<Listening> listening =
+      ListenOn(at.host, at.port, tcp::acceptor::max_listen_connections);
+  if (!listening.ok()) {
+    const char* option = policy.name.empty() ? "kafka.listen" : "kafka.listeners";
     return Error{ErrorCode::kUnavailable,
-                 "Cannot listen for Kafka clients at " + at.ToString() + ": " + error.message() +
-                     "; stop the other process or configure another " + option};
-  };
-  tcp::acceptor acceptor(impl_->groups.front()->io());
-  tcp::resolver resolver(acceptor.get_executor());
-  const auto found =
-      resolver.resolve(at.host, std::to_string(at.port), tcp::resolver::passive, error);
-  if (error) return cannot();
-  const tcp::endpoint endpoint = found.begin()->endpoint();
-  acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
-  if (error) return cannot();
-  impl_->ports.push_back(
-      {std::make_shared<ListenerPolicy>(std::move(policy)), std::move(acceptor)});
+                 CannotListen("Kafka clients", at.ToString(), listening.error(), option)};
+  }
+  const auto shared_policy = std::make_shared<const ListenerPolicy>(std::move(policy));
+  for (const int fd : listening->sockets) {
+    const tcp protocol = IsIpv6Socket(fd) ? tcp::v6() : tcp::v4();
+    impl_->ports.push_back(
+        {shared_policy, tcp::acceptor(impl_->groups.front()->io(), protocol, fd)});
+  }
   return {};
 }
 

@@ -393,7 +393,8 @@ TEST_F(HttpServerTest, ABusyPortIsRefusedWithItsNumber) {
 
 TEST_F(HttpServerTest, AnAddressThatIsNotOursIsRefusedWithAReason) {
   HttpServer elsewhere({});
-  EXPECT_THAT(elsewhere.Start("192.0.2.1", 8092).error().message, HasSubstr("192.0.2.1:8092"));
+  EXPECT_THAT(elsewhere.Start("192.0.2.1", 8092).error().message,
+              HasSubstr("192.0.2.1:8092: this machine has no such address; configure another"));
   HttpServer nowhere({});
   EXPECT_FALSE(nowhere.Start("no host of this name.invalid", 8092).ok());
 }
