@@ -2,10 +2,12 @@
 
 import contextlib
 import datetime
+import decimal
 import io
 import itertools
 import os
 import re
+import socket
 import time
 import unittest
 from collections.abc import Callable
@@ -126,6 +128,18 @@ class ClientTest(ClusterCase):
         error = self.refused("UNAVAILABLE", lambda: self.client._nodes.call(fail_shortly_before_the_deadline, None, 8))
         self.assertFalse(error.maybe_done)
 
+    def test_a_call_without_time_for_a_retry_makes_the_next_one_begin_at_another_node(self) -> None:
+        dead = self.enterContext(socket.socket())
+        dead.bind(("127.0.0.1", 0))
+        nodes = f"127.0.0.1:{dead.getsockname()[1]},{self.cluster.address(1)}"
+        client = self.enterContext(jangada.Client(nodes, timeout=WAIT))
+        self.assertRaises(JangadaError, client._nodes.describe_all, [self.topic], timeout=0.2)
+        self.assertEqual(client._nodes.current.address, self.cluster.address(1))
+
+    def test_the_timeout_may_be_any_kind_of_number(self) -> None:
+        with jangada.Client(self.cluster.addresses(), timeout=decimal.Decimal(WAIT)) as client:
+            self.assertIn(self.topic, client.topics())
+
     def test_a_topic_that_is_created_again_takes_records(self) -> None:
         self.client.produce(self.topic, "old", partition=0)
         self.client.delete_topic(self.topic)
@@ -157,6 +171,7 @@ class ClientTest(ClusterCase):
             self.assertEqual((raised.exception.code, raised.exception.maybe_done), (code, False))
         self.assertRaisesRegex(TypeError, "not dict", self.client.produce, self.topic, {})
         self.assertRaisesRegex(ValueError, "not 'first'", self.values, start="first")
+        self.assertRaisesRegex(ValueError, "partition numbers, not '0'", self.values, start={"0": 1})
         self.assertRaisesRegex(ValueError, "host:port", jangada.Client, "http://127.0.0.1:1")
         for timeout in (None, "30", 0, float("nan")):
             self.assertRaisesRegex(ValueError, "timeout is a number of seconds", jangada.Client, timeout=timeout)

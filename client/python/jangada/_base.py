@@ -81,7 +81,7 @@ class BaseClient:
         if client_id is not None and not (isinstance(client_id, str) and re.fullmatch(r"[!-~]{1,255}", client_id)):
             raise ValueError(f"client_id has 1 to 255 characters of ASCII and no spaces, not {client_id!r}")
         self._choose = chooser(partitioner)
-        self._new_nodes = functools.partial(Nodes, addresses, timeout, security, client_id)
+        self._new_nodes = functools.partial(Nodes, addresses, float(timeout), security, client_id)
         self._users: set[BaseProducer[Any, Any] | BaseConsumer[Any, Any] | Receiver] = set()  # those that are open
         self._open()
         _fork.current().add_client(self)

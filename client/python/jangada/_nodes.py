@@ -236,7 +236,10 @@ class Nodes:
                     may_pass = self.reached_a_node or len(faults) < len(self._all)
                     error = JangadaError(fault, "PERMISSION_DENIED", retriable=may_pass)
             error.maybe_done = maybe_done = maybe_done or error.maybe_done
-            if not error.retriable or time.monotonic() >= retry_until:
+            if not error.retriable:
+                raise error
+            if time.monotonic() >= retry_until:
+                self.leave(node)  # or calls that are too short for a retry would never get past a failed node
                 raise error
             if on_retry:
                 on_retry(error)

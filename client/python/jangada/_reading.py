@@ -5,7 +5,7 @@ import time
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple, SupportsIndex
 
 import grpc
 
@@ -210,6 +210,9 @@ def read_topic(nodes: Nodes, name: str, start: Start, partitions: Sequence[int] 
     """Its start and its end are fixed here."""
     if not isinstance(start, datetime | Mapping) and start not in ("beginning", "end"):
         raise ValueError(f"start is 'beginning', 'end', a datetime or {{partition: offset}}, not {start!r}")
+    for key in start if isinstance(start, Mapping) else ():
+        if not isinstance(key, SupportsIndex):
+            raise ValueError(f"the keys of start are partition numbers, not {key!r}")
     topic = nodes.describe(name)
     chosen = [TopicPartition(name, one) for one in (range(len(topic.partitions)) if partitions is None else partitions)]
     ends = list_offsets(nodes, chosen, "end", options.isolation)
