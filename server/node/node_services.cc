@@ -167,6 +167,10 @@ void NodeServices::FindCluster() {
         network_->SetPeers(peers_.Addresses());
       },
       AdmissionPolicyOf(config_));
+  // The peer port is open already, and a node that has connected by now does not call again.
+  for (const auto& [node, addresses] : peers_.Addresses()) {
+    if (node != known.node) bootstrap_->OnCaller(node);
+  }
   const bool has_default_host =
       config_.peer.advertised.value_or(config_.peer.listen).host == Config().peer.listen.host;
   const int64_t listen_us =

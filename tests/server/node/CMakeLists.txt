@@ -3,7 +3,7 @@ jangada_library(jangada_memory_cluster
   SOURCES memory_cluster.cc memory_network.cc ../broker/broker_interceptor.cc
   PUBLIC jangada_node_services jangada_mem_log_store jangada_record_batch jangada_threads
   PRIVATE jangada_log)
-jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_memory_cluster)
+jangada_test(memory_cluster_test SOURCES empty_node_test.cc memory_cluster_test.cc LIBS jangada_memory_cluster)
 
 jangada_test(node_parts_test SOURCES checks/checks_test.cc peers/catch_up_notice_test.cc process/memory_trimmer_test.cc identity/saved_identity_test.cc LIBS jangada_node)
 jangada_test(clock_watch_test SOURCES peers/clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
