@@ -361,6 +361,7 @@ TEST_F(ClientTest, AProducerThatIsClosedHasSentWhatItTookAndTakesNoMore) {
   EXPECT_TRUE(producer.Close(kCallTimeoutMs));
   EXPECT_TRUE(sent.get().ok());
   EXPECT_EQ(producer.Send("t", Numbered(1)).get().error().code, ErrorCode::kShuttingDown);
+  EXPECT_TRUE(producer.Flush(kCallTimeoutMs));  // a record counts until its callback has returned
   EXPECT_TRUE(producer.Close(0));
   EXPECT_EQ(cluster_.Records(At("t", 0)).size(), 1U);
 }
