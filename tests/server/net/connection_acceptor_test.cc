@@ -280,7 +280,7 @@ TEST(ConnectionAcceptor, PortThatCannotBeHadIsRefusedWithTheReason) {
   EXPECT_EQ(refusal("127.0.0.1", door.port()),
             "port " + std::to_string(door.port()) + " is in use by another process");
   // An address for documentation.
-  EXPECT_EQ(refusal("192.0.2.1", 0), "Cannot assign requested address");
+  EXPECT_EQ(refusal("192.0.2.1", 0), "this machine has no such address");
   EXPECT_NE(refusal("no.such.host.invalid", 1), "");
 }
 
