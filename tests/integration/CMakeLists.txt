@@ -20,7 +20,7 @@ jangada_test(queue_worker_test SOURCES queue_worker_test.cc LIBS jangada_integra
 target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # The command line as people and scripts use it, and what the cluster answers to mistakes.
-jangada_python_test(cli_integration_test FILE cli_test.py TIMEOUT 750 LABELS integration)
+jangada_python_test(cli_integration_test FILE cli_test.py TIMEOUT 450 LABELS integration)
 jangada_python_test(consume_group_test TIMEOUT 300 LABELS integration)
 jangada_python_test(withdrawn_revoke_test PYTHON /usr/bin/python3 TIMEOUT 200 LABELS integration)
 jangada_python_test(typed_options_test TIMEOUT 300 LABELS integration)

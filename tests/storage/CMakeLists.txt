@@ -15,7 +15,7 @@ jangada_test(log_store_contract_test SOURCES log_store_contract_test.cc log_stor
              log_store_contract_gaps_test.cc
              LIBS jangada_mem_log_store jangada_record_batch)
 jangada_test(rocks_damage_test SOURCES rocks/damage_test.cc rocks/synced_mark_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
-jangada_test(rocks_table_rebuild_test SOURCES rocks/damaged_block_test.cc rocks/table_rebuild_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 240)
+jangada_test(rocks_table_rebuild_test SOURCES rocks/damaged_block_test.cc rocks/table_rebuild_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
 jangada_test(parity_test SOURCES disk/parity_file_test.cc rocks/database_parity_test.cc rocks/frame_mending_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(rocks_version_check_test SOURCES rocks/version_check_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
 set(rocks_crash_launcher ${CMAKE_CURRENT_SOURCE_DIR}/with_own_mounts.sh)
@@ -43,8 +43,6 @@ foreach(test log_store_contract rocks_crash rocks_damage rocks_version_check rea
   math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
   set_tests_properties(${test}_format1_test PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1 TIMEOUT ${timeout} COST 300)
 endforeach()
-math(EXPR timeout "450 * ${JANGADA_TIMEOUT_FACTOR}")
-set_tests_properties(read_errors_format1_test PROPERTIES TIMEOUT ${timeout})  # it opens a store anew for each read
 
 # They wait for thousands of syncs: scripts/test.sh --quick leaves them out.
 set_tests_properties(rocks_log_store_test rocks_damage_test rocks_crash_test read_errors_test segments_test store_crash_loop_test

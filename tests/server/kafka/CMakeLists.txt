@@ -8,7 +8,7 @@ jangada_test(kafka_api_test
     handlers/00_produce_test.cc handlers/01_fetch_test.cc handlers/admin_test.cc handlers/groups_test.cc
     handlers/nearest_replica_test.cc handlers/newer_versions_test.cc
     handlers/quotas_test.cc handlers/topics_test.cc handlers/transaction_codes_test.cc handlers/transactions_test.cc
-  LIBS jangada_kafka jangada_memory_cluster TIMEOUT 240)
+  LIBS jangada_kafka jangada_memory_cluster)
 jangada_test(kafka_access_test
   SOURCES access/connection_test.cc access/guards_test.cc net/handshake_slots_test.cc ../../fuzz/instant_broker.cc
   LIBS jangada_kafka_protocol jangada_record_batch)
