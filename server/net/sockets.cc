@@ -25,6 +25,8 @@ constexpr const char* kIsInUse = " is in use by another process";
 int ListenOn(const addrinfo& address, int backlog) {
   const int fd = socket(address.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return -errno;
+  // Alone on its port (SO_REUSEPORT stays off); SO_REUSEADDR only forgives what a past process
+  // left behind.
   SetOption(fd, SOL_SOCKET, SO_REUSEADDR, 1);
   if (address.ai_family == AF_INET6) SetOption(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
   const bool listening =
