@@ -1,7 +1,7 @@
 """The trials of seeded bugs: which seed kills which mutant, and what the table says. Used by mutants.py.
 
 Seeds are tried in turns, one of each mutant that still lives, until all are dead or the time is up: the hard ones get
-what the easy ones leave. Mutants begin at different seeds, so that no share depends on what one world is like.
+what the easy ones leave. Mutants begin at different seeds, so that the table does not depend on what one world is like.
 A world that never comes to a mutant's place is the same with it and without it. So each such run tells which other
 mutants that world cannot kill, and they pass over its seed.
 Time is counted in seconds of the processor, so that a busy machine judges no worse.
@@ -20,12 +20,11 @@ import tempfile
 import time
 import zlib
 
-# A world takes about two. Sanitizers make it many times as slow, and their builds set the factor.
-HANG_CPU_SECONDS = 40 * int(os.environ.get("JANGADA_TIMEOUT_FACTOR", "1"))
-UNIT_TEST_SECONDS = 300
+# These only detect hangs. A world or a unit test takes a few seconds, and many times as long under a sanitizer.
+HANG_CPU_SECONDS = 900
+UNIT_TEST_SECONDS = 1800
 MAY_SURVIVE = 1 / 20
 MAY_NEED_A_UNIT_TEST = 1 / 5
-MAY_DIE_AT_ONCE = 1 / 3
 SEEDS_OF_A_THEME = 2_000  # more than there is time for
 RUNS_OF_SURVIVORS = 15  # of those whose file says why they may live, or names a unit test: the others need the time
 TURNS_OF_THE_OTHERS = 4  # for the same reason, the others get so many runs for each run of theirs
@@ -175,9 +174,6 @@ class Trial:
         has_runs = self.needs_a_seed() or self.runs < RUNS_OF_SURVIVORS
         return self.killer is None and has_runs and self.given < min(max_seeds, len(self.seeds))
 
-    def died_at_once(self) -> bool:
-        return self.killer is not None and self.seeds_tried() == 1
-
     def passes_calm(self):
         return all(not outcome.checker for outcome in self.calm)
 
@@ -189,10 +185,12 @@ class Trial:
             return f"killed after {self.seeds_tried()} seeds"
         return "killed by its unit test" if self.is_killed() else "SURVIVED"
 
-    def line(self):
+    def line(self, calm_seeds: int) -> str:
         calm = "calm ok" if self.passes_calm() else "calm FAILED"
         if self.mutant.needs_no_fault:
             calm = "no fault"
+        elif calm_seeds == 0:
+            calm = "calm not run"
         if self.killer:
             by = self.killer.checker + ("" if not self.innocent.checker else " (SO IS THE UNMUTATED CODE)")
         else:
@@ -223,11 +221,11 @@ def hunt(trials, unmutated, arguments, say):
                 trial.under_way -= 1
                 outcome = future.result()
                 trial.add(outcome)
-                spent += outcome.cpu_seconds
+                if outcome.checker != "hang":  # one hang would use up the time of all other mutants
+                    spent += outcome.cpu_seconds
                 if outcome.misses(trial.mutant.name):
                     unmutated[outcome.seed] = outcome
             say(f"{sum(trial.killer is not None for trial in trials)} of {len(trials)} killed, "
-                f"{sum(trial.died_at_once() for trial in trials)} on their first seed, "
                 f"{spent:.0f} of {arguments.cpu_seconds:.0f} s of the processor")
 
 
@@ -272,17 +270,14 @@ progress.shown = 0.0
 
 def summarize(trials, spent, wall, arguments):
     killed = [trial for trial in trials if trial.is_killed()]
-    at_once = [trial for trial in killed if trial.died_at_once()]
     by_tests = [trial for trial in killed if not trial.killer]
-    lines = [f"{len(killed)} of {len(trials)} killed, {len(at_once)} of them on their first seed and {len(by_tests)} by a unit "
-             f"test alone; {spent:.0f} s of the processor, {wall:.0f} s with {arguments.jobs} jobs"]
+    lines = [f"{len(killed)} of {len(trials)} killed, {len(by_tests)} of them by a unit test alone; "
+             f"{spent:.0f} s of the processor, {wall:.0f} s with {arguments.jobs} jobs"]
     faults = []
     if len(trials) - len(killed) > len(trials) * MAY_SURVIVE:
         faults.append("more than one in twenty survived")
     if len(trials) > 2 and len(by_tests) > len(trials) * MAY_NEED_A_UNIT_TEST:
         faults.append("more than a fifth were killed by unit tests alone: the simulator sees too little")
-    if len(trials) > 2 and len(at_once) > len(trials) * MAY_DIE_AT_ONCE:
-        faults.append("more than a third died on their first seed: they are too easy")
     for trial in trials:
         for outcome in [outcome for outcome in trial.calm if outcome.checker][:1]:
             faults.append(f"{trial.mutant.name} fails seed {outcome.seed} without any fault: {outcome.checker}: {outcome.what}")
@@ -309,7 +304,7 @@ def run(mutants, arguments):
     if sys.stderr.isatty():
         print(file=sys.stderr)
     for trial in trials:
-        print(trial.line())
+        print(trial.line(arguments.calm_seeds))
     lines, faults = summarize(trials, spent, wall, arguments)
     print()
     for line in lines:

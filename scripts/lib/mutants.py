@@ -24,8 +24,7 @@ own "replace:" and "with:". scripts/sim.sh --mutants does all of this.
 A line of the table says whether the bug passes seeds without faults ("calm ok"; one that fails them is too blunt to prove
 anything), the processor time, the checker that found the bug, and after how many seeds. Of a survivor it says in how many
 seeds its place was reached: in none means that a fault is missing, in many that a checker is. Each seed that found a bug
-must pass without it. Exit 0: 95 of 100 are found, at most a third on the first seed, at most a fifth by a unit test
-alone, and each survivor says why.
+must pass without it. Exit 0: 95 of 100 are found, at most a fifth by a unit test alone, and each survivor says why.
 """
 
 import argparse

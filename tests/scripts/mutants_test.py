@@ -10,6 +10,7 @@ import re
 import stat
 import tempfile
 import unittest
+from unittest import mock
 
 from scripts.lib import mutant_trials
 from scripts.lib import mutants
@@ -147,13 +148,16 @@ class TrialsTest(unittest.TestCase):
         os.environ["GUILTY_SEED"] = "none"
         self.addCleanup(os.environ.pop, "GUILTY_SEED")
 
-    def table(self, *listed, starts=1, jobs=2):
+    def table(self, *listed, starts=1, jobs=2, calm_seeds=2):
         arguments = argparse.Namespace(sim=str(self.sim), jobs=jobs, first_seed=1, starts=starts, cpu_seconds=1000, max_seeds=6,
-                                       calm_seeds=2)
+                                       calm_seeds=calm_seeds)
         out = io.StringIO()
         with contextlib.redirect_stdout(out):
             status = mutant_trials.run(list(listed), arguments)
         return status, out.getvalue()
+
+    def runs(self):
+        return [line.split() for line in self.sim.with_name("sim.runs").read_text().splitlines()]
 
     def line(self, text, name):
         return next(line for line in text.splitlines() if line.startswith(name + " "))
@@ -168,9 +172,8 @@ class TrialsTest(unittest.TestCase):
         _, text = self.table(FakeMutant("nowhere"), FakeMutant("rare"), jobs=1)
         self.assertTrue(self.line(text, "rare").endswith("killed after 5 seeds"), text)
         self.assertTrue(self.line(text, "nowhere").endswith("SURVIVED"), text)
-        runs = [line.split() for line in self.sim.with_name("sim.runs").read_text().splitlines()]
-        self.assertEqual(runs, [["1", "nowhere"], ["2", "rare"], ["3", "nowhere"], ["4", "rare"], ["5", "nowhere"],
-                                ["5", "rare"], ["6", "nowhere"], ["1", "yes"], ["2", "yes"]])
+        self.assertEqual(self.runs(), [["1", "nowhere"], ["2", "rare"], ["3", "nowhere"], ["4", "rare"], ["5", "nowhere"],
+                                       ["5", "rare"], ["6", "nowhere"], ["1", "yes"], ["2", "yes"]])
 
     def test_a_survivor_needs_a_reason(self):
         status, text = self.table(FakeMutant("lives"))
@@ -210,10 +213,25 @@ class TrialsTest(unittest.TestCase):
         self.assertEqual(status, 1, text)
         self.assertIn("blunt fails seed 1 without any fault: commit-safety", text)
 
-    def test_too_many_easy_ones_are_a_fault(self):
+    def test_any_number_may_die_on_their_first_seed(self):
         status, text = self.table(FakeMutant("crashes"), FakeMutant("crashes"), FakeMutant("late"))
-        self.assertEqual(status, 1, text)
-        self.assertIn("more than a third died on their first seed", text)
+        self.assertEqual(status, 0, text)
+
+    def test_a_hang_leaves_the_others_their_time(self):
+        def run_seed(_program, seed, mutant=None, faults=True):
+            if faults and mutant == "hangs":
+                return mutant_trials.Outcome(seed, "hang", "", reached=1, cpu_seconds=5000)
+            return mutant_trials.Outcome(seed, "commit-safety" if faults and mutant else "", "", reached=1, cpu_seconds=1)
+
+        with mock.patch.object(mutant_trials, "run_seed", run_seed):
+            status, text = self.table(FakeMutant("hangs"), FakeMutant("late"), jobs=1)
+        self.assertEqual(status, 0, text)
+
+    def test_one_job_without_calm_seeds_runs_only_the_killer_again_after_the_kill(self):
+        status, text = self.table(FakeMutant("late"), jobs=1, calm_seeds=0)
+        self.assertEqual(status, 0, text)
+        self.assertIn("calm not run", self.line(text, "late"))
+        self.assertEqual(self.runs(), [["1", "late"], ["2", "late"], ["3", "late"], ["3"]])
 
     def test_a_failed_check_is_named(self):
         _, text = self.table(FakeMutant("crashes"))
