@@ -131,11 +131,13 @@ class Product:
 
 
 def missing_unit_tests(mutants: list[Mutant], root: pathlib.Path = ROOT) -> list[str]:
-    """One sentence for each bug that names a test which no source defines."""
-    defined = {f"{suite}.{name}" for path in (root / "tests").rglob("*.cc")
-               for suite, name in re.findall(r"^TEST(?:_F)?\(\s*(\w+),\s*(\w+)\)", path.read_text(), re.M)}
-    return [f"{mutant.name}: there is no test {mutant.unit_test[-1]}; name the one that has taken its place"
-            for mutant in mutants if mutant.unit_test and mutant.unit_test[-1] not in defined]
+    """One sentence for each bug that names a test which its program lacks. Program X_tests has the sources below X."""
+    defined = {(f"{directory}_tests", f"{suite}.{name}") for path in (root / "tests").rglob("*.cc")
+               for suite, name in re.findall(r"^TEST(?:_F)?\(\s*(\w+),\s*(\w+)\)", path.read_text(), re.M)
+               for directory in path.relative_to(root / "tests").parent.parts}
+    return [f"{mutant.name}: there is no test {mutant.unit_test[-1]} in {mutant.unit_test[0]}; "
+            "name the one that has taken its place"
+            for mutant in mutants if mutant.unit_test and tuple(mutant.unit_test) not in defined]
 
 
 def check() -> int:

@@ -100,13 +100,20 @@ class SeededBugTest(unittest.TestCase):
         self.assertIn("PROGRAM", self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: Quorum.HalfIsTooFew")).mistake())
 
     def test_a_unit_test_that_no_source_defines_is_named(self):
-        mutant = self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: quorum_test Quorum.HalfIsTooFew"))
-        source = self.root / "tests/quorum_test.cc"
-        source.parent.mkdir()
+        mutant = self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: raft_tests Quorum.HalfIsTooFew"))
+        source = self.root / "tests/raft/quorum_test.cc"
+        source.parent.mkdir(parents=True)
         source.write_text("TEST(Quorum, HalfIsTooFew) {}\n")
         self.assertEqual(mutants.missing_unit_tests([mutant], self.root), [])
         source.write_text("TEST(Quorum, Renamed) {}\n")
         self.assertIn("there is no test Quorum.HalfIsTooFew", mutants.missing_unit_tests([mutant], self.root)[0])
+
+    def test_a_unit_test_of_another_program_is_named(self):
+        mutant = self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: base_tests Quorum.HalfIsTooFew"))
+        source = self.root / "tests/raft/quorum_test.cc"
+        source.parent.mkdir(parents=True)
+        source.write_text("TEST(Quorum, HalfIsTooFew) {}\n")
+        self.assertIn("no test Quorum.HalfIsTooFew in base_tests", mutants.missing_unit_tests([mutant], self.root)[0])
 
     def test_a_switch_of_another_name_is_refused(self):
         self.assertIn('Mutant("other")', self.mutant(GOOD, "other").mistake())
