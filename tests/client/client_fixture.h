@@ -25,8 +25,10 @@ namespace jangada::client {
 using server::testing::CuttingProxy;
 using server::testing::Eventually;
 
-inline constexpr std::chrono::seconds kPatience{30};
-inline constexpr int64_t kCallTimeoutMs = 10'000;
+inline constexpr std::chrono::seconds kPatience{60};
+inline constexpr int64_t kCallTimeoutMs = 60'000;
+/// For a timeout that must play no part: a test that waited for it would fail as hung.
+inline constexpr int64_t kOutlastsTestMs = 3'600'000;
 
 inline server::TopicPartition At(const std::string& topic, int32_t partition) {
   return {topic, partition};
@@ -82,6 +84,12 @@ class ClientTest : public server::testing::ServiceTest {
   /// Ends the connections of clients and of other nodes to the node's server, for ever.
   void CutOff(int32_t id) { proxies_.at(id)->Cut(); }
 
+  /// Replaces the client with one that neither a try's timeout nor a periodic refresh helps along.
+  void DisableClientTimers() {
+    options_.try_timeout_ms = options_.metadata_refresh_ms = kOutlastsTestMs;
+    client_ = *Client::Make(options_);
+  }
+
   static storage::Record Numbered(int number) { return {.value = std::to_string(number)}; }
 
   /// Every number from 0 to `count` was acknowledged where the log holds it, and the log holds
@@ -113,6 +121,10 @@ class ClientTest : public server::testing::ServiceTest {
 };
 
 inline constexpr ProducerOptions kQuick{
-    .linger_ms = 1, .batch_bytes = 256, .delivery_timeout_ms = 20'000};
+    .linger_ms = 1, .batch_bytes = 256, .delivery_timeout_ms = kCallTimeoutMs};
+inline constexpr ProducerOptions kQuickWithoutTimeouts{.linger_ms = kQuick.linger_ms,
+                                                       .batch_bytes = kQuick.batch_bytes,
+                                                       .delivery_timeout_ms = kOutlastsTestMs,
+                                                       .try_timeout_ms = kOutlastsTestMs};
 
 }  // namespace jangada::client

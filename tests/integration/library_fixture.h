@@ -58,6 +58,10 @@ class LibraryTest : public ::testing::Test {
   /// With the test's group, and its topic unless the options name some.
   std::unique_ptr<client::GroupConsumer> Join(client::GroupConsumerOptions options) {
     options.group = name_;
+    // Longer than every wait, so that the end of a session never passes for a member's leaving.
+    if (options.session_timeout_ms == client::GroupConsumerOptions().session_timeout_ms) {
+      options.session_timeout_ms = 600'000;
+    }
     if (options.topics.empty()) options.topics = {name_};
     return *client::GroupConsumer::Make(*client_, std::move(options));
   }

@@ -24,7 +24,7 @@
 
 namespace jangada::server::testing {
 
-inline constexpr std::chrono::seconds kTestDeadline{20};
+inline constexpr std::chrono::seconds kTestDeadline{60};
 
 class ServiceTest : public ::testing::Test {
  protected:

@@ -32,6 +32,9 @@ inline Bytes BatchOf(const std::vector<std::string>& values) {
   return builder.Build().value();
 }
 
+/// Less than the longest poll, a minute: what is wrongly held up by one must fail its test.
+inline constexpr std::chrono::seconds kReplyPatience{55};
+
 class DispatchFixture : public ::testing::Test {
  protected:
   explicit DispatchFixture(const KafkaOptions& options = {},
@@ -57,7 +60,7 @@ class DispatchFixture : public ::testing::Test {
   }
 
   static Reply Get(std::future<Reply> reply) {
-    if (reply.wait_for(std::chrono::seconds(20)) != std::future_status::ready) {
+    if (reply.wait_for(kReplyPatience) != std::future_status::ready) {
       ADD_FAILURE() << "no reply";
       return {};
     }
@@ -75,7 +78,7 @@ class DispatchFixture : public ::testing::Test {
 
   static ProduceRequest ProduceOf(const std::string& topic, const Bytes& batch, int16_t acks = -1) {
     return {.acks = acks,
-            .timeout_ms = 5000,
+            .timeout_ms = 60'000,
             .topics = {{.name = topic, .partitions = {{.index = 0, .records = Records{{batch}}}}}}};
   }
   ProduceResponse::Partition Produce(const ProduceRequest& request, int16_t version = 9) {

@@ -44,7 +44,7 @@ TEST(ProcessStatsTest, OpenDescriptorsThreadsAndCpuAreCounted) {
   ProcessStats during = ReadProcessStats();
   EXPECT_EQ(during.open_fds, before.open_fds + 7);
   EXPECT_EQ(during.threads, before.threads + 1);
-  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (during.cpu_seconds <= before.cpu_seconds && std::chrono::steady_clock::now() < until) {
     during = ReadProcessStats();
   }

@@ -10,7 +10,7 @@
 namespace jangada::server::testing {
 namespace {
 
-constexpr int kPatienceMs = 10'000;
+constexpr int kPatienceMs = 60'000;
 
 }  // namespace
 

@@ -24,7 +24,7 @@ class RawClient {
   /// Everything up to the end of one answer (by its Content-Length), or up to the connection's end.
   std::string ReadAnswer();
   /// Reads, and throws away, until the other side closes. False: it did not within the patience.
-  bool ReadsEnd(int patience_ms = 10'000);
+  bool ReadsEnd(int patience_ms = 60'000);
 
  private:
   /// False: nothing came, or the end did.

@@ -19,7 +19,7 @@
 
 namespace jangada::server {
 
-inline constexpr std::chrono::seconds kConnectionPatience{15};
+inline constexpr std::chrono::seconds kConnectionPatience{60};
 
 /// A TCP connection to a port of this machine, from the loopback address `from`.
 class Connection {

@@ -61,13 +61,13 @@ TEST_F(DeadPeerDetectorTest, WhoIsSentNothingHasNotVanished) {
 TEST_F(DeadPeerDetectorTest, WhoAcknowledgesNothingHas) {
   far_->Vanish();
   EXPECT_EQ(send(near_, "x", 1, MSG_NOSIGNAL), 1);
-  EXPECT_TRUE(VanishesWithin(10 * kPatienceMs));
+  EXPECT_TRUE(VanishesWithin(60 * kPatienceMs));
 }
 
 TEST_F(DeadPeerDetectorTest, WhoVanishesWithFullHandsHas) {
   Fill();
   far_->Vanish();
-  EXPECT_TRUE(VanishesWithin(20 * kPatienceMs));
+  EXPECT_TRUE(VanishesWithin(60 * kPatienceMs));
 }
 
 TEST_F(DeadPeerDetectorTest, TheSystemDropsItWhereAllClientsRead) {

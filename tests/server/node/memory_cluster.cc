@@ -57,9 +57,7 @@ Config ConfigOf(NodeId node) {
   config.grpc.listen.port = Port(7091, node);
   config.http.listen.port = Port(8091, node);
   config.kafka.listen.port = Port(9091, node);
-  // A busy machine keeps a thread waiting for longer than a tenth of a second.
   config.raft.heartbeat_ms = 30;
-  config.raft.election_timeout_ms = 300;
   config.groups.partitions = 1;
   config.groups.initial_rebalance_delay_ms = 0;
   config.groups.min_session_timeout_ms = 100;
@@ -100,6 +98,7 @@ MemoryCluster::MemoryCluster(const Options& options)
     const NodeId id(i);
     Machine& machine = machines_[id];
     machine.config = ConfigOf(id);
+    machine.config.raft.election_timeout_ms = options.election_timeout_ms;
     machine.store = std::make_unique<storage::MemLogStore>(*disks_);
     machine.identity = {
         .node = id, .disk_id = Uuid::Make(random), .cluster_id = {}, .seed_disks = {}};

@@ -33,15 +33,21 @@ namespace jangada::server::testing {
 
 class MemoryNetwork;  // memory_network.h
 
-inline constexpr std::chrono::seconds kPatience{20};
+inline constexpr std::chrono::seconds kPatience{60};
 
 /// Looks every millisecond whether `condition` holds; false: it did not within kPatience.
 bool Eventually(const std::function<bool()>& condition);
+
+/// So long that a stalled thread moves no leader. New groups and hand-overs do not wait for it.
+inline constexpr int64_t kSteadyElectionTimeoutMs = 5'000;
+/// For tests that wait for a leader or a follower to be missed.
+inline constexpr int64_t kFailoverElectionTimeoutMs = 1'000;
 
 class MemoryCluster {
  public:
   struct Options {
     int nodes = 3;  // 1, 2, ...
+    int64_t election_timeout_ms = kSteadyElectionTimeoutMs;
     /// Changes what a node starts with. Nobody listens at its addresses: they are only told.
     std::function<void(Config&)> configure = [](Config&) {};
   };

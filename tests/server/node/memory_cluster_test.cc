@@ -33,7 +33,7 @@ class MemoryClusterTest : public ::testing::Test {
     return values;
   }
 
-  MemoryCluster cluster_;
+  MemoryCluster cluster_{{.election_timeout_ms = kFailoverElectionTimeoutMs}};
 };
 
 TEST_F(MemoryClusterTest, EachNodeKnowsWhoLeadsAndTheLeadershipMoves) {

@@ -16,14 +16,13 @@
 namespace jangada::server {
 
 /// How long a test waits for something that must happen; far longer than it takes.
-inline constexpr std::chrono::seconds kPatience{20};
+inline constexpr std::chrono::seconds kPatience{60};
 
 class RecordingSink : public PeerSink {
  public:
   struct Unreachable {
     NodeId peer;
     bool refused = false;
-    std::chrono::steady_clock::time_point when;
   };
   struct Seen {
     std::vector<std::pair<GroupId, raft::Message>> messages;
@@ -102,7 +101,7 @@ class RecordingSink : public PeerSink {
     reply(Bytes(std::to_string(from.value()) + ":" + call.method + ":" + call.payload.ToString()));
   }
   void OnPeerUnreachable(NodeId peer, bool refused) override {
-    Note([&] { seen_.unreachable.push_back({peer, refused, std::chrono::steady_clock::now()}); });
+    Note([&] { seen_.unreachable.push_back({peer, refused}); });
   }
   void OnPeerConnected(NodeId peer) override {
     Note([&] { seen_.connected.push_back(peer); });

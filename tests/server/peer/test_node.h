@@ -44,12 +44,12 @@ struct TestNode {
   }
 
   Result<Bytes> Ask(NodeId to, const std::string& method, const std::string& payload,
-                    std::chrono::milliseconds timeout = std::chrono::milliseconds(5'000)) {
+                    std::chrono::milliseconds timeout = kPatience) {
     auto promise = std::make_shared<std::promise<Result<Bytes>>>();
     std::future<Result<Bytes>> answer = promise->get_future();
     transport->Call(to, {method, Bytes(payload)}, timeout.count() * 1000,
                     [promise](Result<Bytes> result) { promise->set_value(std::move(result)); });
-    if (answer.wait_for(kPatience) != std::future_status::ready) {
+    if (answer.wait_for(2 * kPatience) != std::future_status::ready) {
       return Error{ErrorCode::kInternal, "the call did not end"};
     }
     return answer.get();

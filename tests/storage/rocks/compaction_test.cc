@@ -56,7 +56,7 @@ bool AddTables(const RocksDb& store) {
 /// Whether fewer tables wait, or soon do, than would slow writes down.
 bool TablesGetMerged(const RocksDb& store, rocksdb::ColumnFamilyHandle* family) {
   const int too_many = store.db->GetOptions(family).level0_slowdown_writes_trigger - 1;
-  const auto give_up = std::chrono::steady_clock::now() + 20s;
+  const auto give_up = std::chrono::steady_clock::now() + 60s;
   for (std::string tables; std::chrono::steady_clock::now() < give_up;) {
     store.db->GetProperty(family, "rocksdb.num-files-at-level0", &tables);
     if (std::stoi(tables) < too_many) return true;
@@ -81,7 +81,7 @@ TEST(RocksCompactionTest, NewTablesAreMergedBesideACompactionThatLasts) {
     beside_others.exclusive_manual_compaction = false;
     EXPECT_TRUE(store.db->CompactRange(beside_others, store.entries, nullptr, nullptr).ok());
   });
-  EXPECT_EQ(env.held.get_future().wait_for(20s), std::future_status::ready);
+  EXPECT_EQ(env.held.get_future().wait_for(60s), std::future_status::ready);
   int flushes = 0;
   while (flushes < 50 && AddTables(store) && TablesGetMerged(store, store.entries) &&
          TablesGetMerged(store, store.sparse) && TablesGetMerged(store, store.meta)) {

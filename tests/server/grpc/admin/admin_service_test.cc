@@ -14,8 +14,9 @@ using ::testing::HasSubstr;
 class AdminServiceTest : public ServiceTest {
  protected:
   /// Node 2 serves no Kafka clients.
-  AdminServiceTest()
-      : ServiceTest({.configure =
+  explicit AdminServiceTest(int64_t election_timeout_ms = kSteadyElectionTimeoutMs)
+      : ServiceTest({.election_timeout_ms = election_timeout_ms,
+                     .configure =
                          [](Config& config) {
                            if (config.node.id == 2) config.kafka.listen = {};
                          }}),
@@ -259,7 +260,13 @@ TEST_F(AdminServiceTest, TheOptionsOfTheNodeAreDescribedInTheirOrder) {
   EXPECT_EQ(response.options(1).key(), "a");
 }
 
-TEST_F(AdminServiceTest, PartitionsAreDescribedByTheirLeadersOrAsFarAsKnown) {
+/// A leader misses a follower after an election timeout.
+class AdminWithALostNodeTest : public AdminServiceTest {
+ protected:
+  AdminWithALostNodeTest() : AdminServiceTest(kFailoverElectionTimeoutMs) {}
+};
+
+TEST_F(AdminWithALostNodeTest, PartitionsAreDescribedByTheirLeadersOrAsFarAsKnown) {
   SetLeader({"t", 0}, NodeId(2));
   SetLeader({"t", 1}, std::nullopt);
   cluster_.network().Cut(NodeId(3));

@@ -111,7 +111,7 @@ TEST_F(KafkaFetch, BytesThatEarlierPartitionsLeaveGoToLaterOnes) {
 }
 
 TEST_F(KafkaFetch, APollWaitsForRecordsOfAnyPartition) {
-  auto reply = Send(EncodeRequest(FetchOf({0, 1, 2}, 20'000), 11));
+  auto reply = Send(EncodeRequest(FetchOf({0, 1, 2}, 60'000), 11));
   EXPECT_EQ(reply.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
   Append(1, {"a"});
   const auto response =
@@ -120,7 +120,7 @@ TEST_F(KafkaFetch, APollWaitsForRecordsOfAnyPartition) {
 }
 
 TEST_F(KafkaFetch, APollWaitsUntilMinBytesAreThereInAllPartitionsTogether) {
-  FetchRequest request = FetchOf({0, 1, 2}, 20'000);
+  FetchRequest request = FetchOf({0, 1, 2}, 60'000);
   request.min_bytes = 3'000;
   auto reply = Send(EncodeRequest(request, 11));
   Append(0, {std::string(1'200, 'x')});
@@ -149,7 +149,7 @@ TEST_F(KafkaFetch, APollEndsWhenItsTimeIsUp) {
 
 TEST_F(KafkaFetch, APartitionInTroubleIsAnsweredAtOnce) {
   cluster_.CreateTopic("u", {{NodeId(1)}, {NodeId(2)}});
-  const FetchRequest request = FetchOf({0, 1, 7}, 20'000, "u");
+  const FetchRequest request = FetchOf({0, 1, 7}, 60'000, "u");
   const auto response = Ask(request, 16);
   EXPECT_EQ(response.topics[0].partitions[0].error_code, Code::kNone);
   EXPECT_EQ(response.topics[0].partitions[1].error_code, Code::kNotLeaderOrFollower);
@@ -161,7 +161,7 @@ TEST_F(KafkaFetch, APartitionInTroubleIsAnsweredAtOnce) {
 TEST_F(KafkaFetch, ALeaderThatChangesEndsThePoll) {
   const std::vector<NodeId> all = {NodeId(1), NodeId(2), NodeId(3)};
   cluster_.CreateTopic("u", {all, all});
-  auto reply = Send(EncodeRequest(FetchOf({0, 1}, 20'000, "u"), 11));
+  auto reply = Send(EncodeRequest(FetchOf({0, 1}, 60'000, "u"), 11));
   EXPECT_EQ(reply.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
   cluster_.MoveLeadership({"u", 0}, NodeId(2));
   const auto response =

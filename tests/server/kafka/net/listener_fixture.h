@@ -31,7 +31,7 @@ class Client {
  public:
   /// `from`: the last number of the client's address, 127.0.0.`from`.
   explicit Client(uint16_t port, uint32_t from = 1) : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
-    const timeval limit{.tv_sec = 20, .tv_usec = 0};
+    const timeval limit{.tv_sec = testing::kReplyPatience.count(), .tv_usec = 0};
     setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
     sockaddr_in address{};
@@ -131,7 +131,7 @@ class KafkaListener : public DispatchFixture {
   }
   uint16_t port() { return listener_->port(); }
   bool AwaitConnections(int64_t count) {
-    const auto deadline = steady_clock::now() + seconds(20);
+    const auto deadline = steady_clock::now() + testing::kReplyPatience;
     while (listener_->connections() != count && steady_clock::now() < deadline) {
       std::this_thread::sleep_for(milliseconds(2));
     }

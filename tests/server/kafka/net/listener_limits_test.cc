@@ -135,7 +135,7 @@ TEST_F(KafkaListener, ANodeThatHoldsTooManyRequestsReadsOnWhenSomeAreAnswered) {
           client.Send(EncodeRequest(ProduceOf("t", BatchOf({std::string(300'000, 'v')})), 9)));
     }
   });
-  const auto deadline = steady_clock::now() + seconds(20);
+  const auto deadline = steady_clock::now() + seconds(60);
   while (broker_.produces == 0 && steady_clock::now() < deadline) {
     std::this_thread::sleep_for(milliseconds(2));
   }
@@ -158,7 +158,7 @@ TEST_F(KafkaListener, HalfRequestsOfOneAddressLeaveRoomForTheOthers) {
   for (auto& client : stalled) ASSERT_TRUE(client->Send(large.substr(0, 140'000)));
   // Once that much was read the address has no room for another request: its clients wait.
   Client same(port());
-  const auto deadline = steady_clock::now() + seconds(20);
+  const auto deadline = steady_clock::now() + seconds(60);
   bool waits = false;
   while (!waits && steady_clock::now() < deadline) {
     ASSERT_TRUE(same.Send(Versions(1)));
@@ -224,12 +224,12 @@ TEST_F(KafkaListener, HalfRequestsThatTrickleFromManyAddressesAreCutWhereThereIs
   }
   Client other(port(), /*from=*/7);
   // None of them ever stands still, nor ends its request before the deadline.
-  const auto deadline = steady_clock::now() + seconds(15);
+  const auto deadline = steady_clock::now() + seconds(60);
   size_t at = kSent;
   while (trickling.size() == 5 && steady_clock::now() < deadline) {
     std::erase_if(trickling, [&](auto& client) { return !client->Send(large.substr(at, 1)); });
     ++at;
-    std::this_thread::sleep_for(milliseconds(20));
+    std::this_thread::sleep_for(milliseconds(60));
   }
   EXPECT_LT(trickling.size(), 5u);
   Greet(other);

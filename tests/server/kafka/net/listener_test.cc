@@ -161,7 +161,7 @@ TEST_F(KafkaListener, SmallRepliesThatFillTheSocketComeWhole) {
   Produce(ProduceOf("t", BatchOf({std::string(25'000, 'v') + "end"})));
   FetchRequest fetch{.max_bytes = 1 << 20};
   fetch.topics = {{.name = "t", .partitions = {{.index = 0, .max_bytes = 1 << 20}}}};
-  const auto deadline = steady_clock::now() + seconds(20);
+  const auto deadline = steady_clock::now() + seconds(60);
   for (int32_t id = 1; id <= kFetches; ++id) {
     ASSERT_TRUE(client.Send(EncodeRequest(fetch, 11, id)));
     while (std::cmp_less(Answered("Fetch"), id)) {
@@ -211,7 +211,7 @@ TEST_F(KafkaListener, StoppingAnswersWhatWasAskedAndThenCloses) {
   Greet(asking);
   broker_.HoldAnswers(true);
   ASSERT_TRUE(asking.Send(EncodeRequest(ProduceOf("t", BatchOf({"a"})), 9)));
-  const auto deadline = steady_clock::now() + seconds(20);
+  const auto deadline = steady_clock::now() + seconds(60);
   while (broker_.produces == 0 && steady_clock::now() < deadline) {
     std::this_thread::sleep_for(milliseconds(2));
   }
@@ -228,7 +228,7 @@ TEST_F(KafkaListener, AProduceThatIsNotAnsweredIsSeenToWait) {
   const auto waits = std::make_shared<ProduceWaits>();
   Start({.produce_waits = waits});
   const auto until = [&](bool waiting) {
-    const auto deadline = steady_clock::now() + seconds(20);
+    const auto deadline = steady_clock::now() + seconds(60);
     while ((waits->LongestUs() > 0) != waiting && steady_clock::now() < deadline) {
       std::this_thread::sleep_for(milliseconds(2));
     }

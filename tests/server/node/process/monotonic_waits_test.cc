@@ -15,7 +15,7 @@
 namespace jangada::server {
 namespace {
 
-constexpr auto kLong = std::chrono::seconds(20);
+constexpr auto kLong = std::chrono::seconds(60);
 
 /// The system call, in hexadecimal words, in which a thread of this process stands.
 std::string CallOf(pid_t thread) {
