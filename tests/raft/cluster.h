@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "raft/raft.h"
+#include "tests/seeds.h"
 
 namespace jangada::raft::test {
 
@@ -64,7 +65,7 @@ struct Node {
 
 class Cluster {
  public:
-  explicit Cluster(Options options = {}) : options_(options) {}
+  explicit Cluster(Options options = {.seed = TestSeed(0)}) : options_(options) {}
 
   // ---- members ----
   void set_options(const Options& options) { options_ = options; }

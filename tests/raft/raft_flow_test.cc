@@ -4,6 +4,7 @@
 
 #include "base/random.h"
 #include "tests/raft/solo.h"
+#include "tests/seeds.h"
 
 namespace jangada::raft::test {
 namespace {
@@ -345,9 +346,9 @@ TEST(RaftFlow, FollowersDeadlineMovesWithoutAReadyBeyondTheAnswer) {
 
 TEST(RaftFlow, NothingHappensBeforeNextDueAndSomethingAtIt) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
-    Random random(seed);
+    Random random(TestSeed(seed));
     Options options = SoloOptions(1);
-    options.seed = seed;
+    options.seed = TestSeed(seed);
     Solo solo(SeedNode(random.Chance(1, 3) ? 1 : 3), options);
     if (random.Chance(1, 2)) solo.Lead(3);
     if (solo.raft.IsLeader() && random.Chance(1, 2)) (void)solo.raft.TransferLeadership(NodeId(2));

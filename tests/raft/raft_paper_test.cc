@@ -7,6 +7,7 @@
 
 #include "tests/raft/cluster.h"
 #include "tests/raft/solo.h"
+#include "tests/seeds.h"
 
 namespace jangada::raft::test {
 namespace {
@@ -111,7 +112,7 @@ TEST(RaftPaper, FollowerThatHearsNobodyCampaignsWithinOneAndTwoTimeouts) {
   std::set<Ticks> deadlines;
   for (uint64_t seed = 0; seed < 100; ++seed) {
     Options options = SoloOptions(1);
-    options.seed = seed;
+    options.seed = TestSeed(seed);
     Solo solo(SeedNode(3), options);
     const Ticks due = solo.raft.NextDue();
     EXPECT_GE(due, options.election_ticks);

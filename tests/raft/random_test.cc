@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "tests/raft/cluster.h"
+#include "tests/seeds.h"
 
 namespace jangada::raft::test {
 namespace {
@@ -296,10 +297,10 @@ void Add(const Cluster::Reached& run, Cluster::Reached* total) {
 }
 
 TEST(RaftRandom, SafeUnderEveryFaultAndLiveOnceHealed) {
-  uint64_t first = 1;
-  uint64_t last = kSeeds;
+  uint64_t first = TestSeed(1);
+  uint64_t last = TestSeed(kSeeds);
   if (const char* seed = std::getenv("JANGADA_RAFT_SEED")) first = last = std::stoull(seed);
-  if (const char* seeds = std::getenv("JANGADA_RAFT_SEEDS")) last = std::stoull(seeds);
+  if (const char* seeds = std::getenv("JANGADA_RAFT_SEEDS")) last = TestSeed(std::stoull(seeds));
   std::signal(SIGABRT, NameSeed);
   uint64_t committed = 0;
   Cluster::Reached total;

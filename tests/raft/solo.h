@@ -7,13 +7,14 @@
 #include <vector>
 
 #include "raft/raft.h"
+#include "tests/seeds.h"
 
 namespace jangada::raft::test {
 
 inline Options SoloOptions(int self) {
   Options options;
   options.self = NodeId(self);
-  options.seed = static_cast<uint64_t>(self);
+  options.seed = TestSeed(static_cast<uint64_t>(self));
   options.heartbeat_ticks = 10;
   options.election_ticks = 50;
   options.disk_stall_ticks = 100;

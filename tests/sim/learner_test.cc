@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "tests/seeds.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/growth.h"
 #include "tests/sim/last_copy_writer.h"
@@ -36,11 +37,11 @@ class LearnerTest : public testing::Test, public Judge {
   }
 
   Reached reached_;
-  World world_{1};
+  World world_{TestSeed(1)};
   const Swarm swarm_ = OneSeedNodeAndAnother();
   Cluster cluster_{world_, swarm_, *this, reached_};
   Growth growth_{cluster_, swarm_};
-  LastCopyWriter driver_{cluster_, Random(1)};
+  LastCopyWriter driver_{cluster_, Random(TestSeed(1))};
 };
 
 TEST_F(LearnerTest, RefusesUnknownNodesOnlyWhileItHearsItsLeader) {

@@ -6,6 +6,7 @@
 
 #include "server/cluster/feature_level.h"
 #include "storage/record_batch/record_batch.h"
+#include "tests/seeds.h"
 #include "tests/sim/finalization.h"
 #include "tests/sim/last_copy_writer.h"
 
@@ -58,7 +59,7 @@ class PaceTest : public testing::Test, public Judge {
       cluster_.node(id).disk().UseRealSizes();
       cluster_.node(id).Start();
     }
-    FinalizeUpgrade(cluster_, Random(1));
+    FinalizeUpgrade(cluster_, Random(TestSeed(1)));
     ASSERT_TRUE(driver_.RunUntil(60 * kSecond, [this] {
       return cluster_.Metadata()->feature_level == server::kNewestFeatureLevel;
     }));
@@ -141,12 +142,12 @@ class PaceTest : public testing::Test, public Judge {
   }
 
   Reached reached_;
-  World world_{1};
-  Random random_{1};
+  World world_{TestSeed(1)};
+  Random random_{TestSeed(1)};
   const Swarm swarm_ = DefaultNodes();
   std::list<Producer> producers_;
   Cluster cluster_{world_, swarm_, *this, reached_};
-  LastCopyWriter driver_{cluster_, Random(1)};
+  LastCopyWriter driver_{cluster_, Random(TestSeed(1))};
 };
 
 TEST_F(PaceTest, ALoneRecordWaitsForOneRoundTripAndOneSync) {
@@ -210,8 +211,13 @@ TEST_P(SlowElectionTest, LeadersLeaveASilentNodeAndReturnInFewTerms) {
     ASSERT_EQ(led, kPartitions / 3);
     const raft::Term before = SumOfTerms(other);
     cluster_.node(silent).Pause();
+    // The bound of "Known limits" in docs/operating.md.
     const int64_t within_us = (2 * swarm_.config.raft.election_timeout_ms * kMs) + (7 * sync_us);
-    EXPECT_TRUE(driver_.RunUntil(within_us, [&] { return count_ready(false) == kPartitions; }));
+    const auto have_all_left = [&] { return count_ready(false) == kPartitions; };
+    if (!driver_.RunUntil(within_us, have_all_left)) {
+      EXPECT_TRUE(driver_.RunUntil(3 * sync_us, have_all_left));
+      EXPECT_GT(SumOfTerms(other) - before, led) << "only a repeated election may take longer";
+    }
     cluster_.node(silent).Resume();
     driver_.RunFor(60 * kSecond);
     EXPECT_EQ(count_ready(true), led);

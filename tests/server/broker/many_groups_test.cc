@@ -4,6 +4,7 @@
 
 #include "base/timers.h"
 #include "server/broker/shard_replicas.h"
+#include "tests/seeds.h"
 #include "tests/server/broker/lonely_replicas.h"
 #include "tests/storage/mem_log_store.h"
 
@@ -106,7 +107,7 @@ class ManyGroupsTest : public testing::Test {
     options.replica.raft.election_ticks = 50;
     options.replica.raft.eager_first_commit = true;
     options.replica.raft.quiet_start_ticks = 30;
-    options.replica.raft.seed = group.value() * 3 + static_cast<uint64_t>(id.value());
+    options.replica.raft.seed = TestSeed(group.value() * 3 + static_cast<uint64_t>(id.value()));
     node(id.value()).shard.StartPartition(options, {.group = group}, {.voters = voters});
   }
   void Kill(int id) {

@@ -8,6 +8,7 @@
 
 #include "server/bucket/bucket.h"
 #include "server/bucket/keys.h"
+#include "tests/seeds.h"
 #include "tests/sim/bucket/sim_bucket.h"
 #include "tests/sim/executor.h"
 #include "tests/storage/objects/object_store_contract.h"
@@ -26,7 +27,7 @@ class SimulatedStore final : public StoreUnderTest {
 
  private:
   sim::Reached reached_;
-  sim::World world_{1};
+  sim::World world_{TestSeed(1)};
   sim::NodeClock clock_{world_};
   sim::SimExecutor executor_{world_, clock_, "test", [] { return 1; }};
   sim::SimBucket bucket_{world_, 1'000, reached_};
@@ -108,7 +109,7 @@ TEST(ChunkReader, ACutInsidePagesKeepsExactlyTheChunksBeforeIt) {
 TEST(ChunkReader, AMillionChunksTakeASmallIndexAndAThousandReadersABoundedCache) {
   constexpr size_t kCacheBytes = 256 << 10;
   constexpr size_t kLevels = 4;  // 32 to the fourth is above a million
-  Random random(1);
+  Random random(TestSeed(1));
   std::set<int64_t> offsets{0, kManyChunks - 1};
   while (offsets.size() < 1'000) offsets.insert(static_cast<int64_t>(random.Below(kManyChunks)));
   SimulatedStore store;

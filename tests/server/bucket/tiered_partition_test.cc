@@ -12,6 +12,7 @@
 #include "server/cluster/feature_level.h"
 #include "server/partition/bucket/bucket_leader.h"
 #include "storage/record_batch/record_batch.h"
+#include "tests/seeds.h"
 #include "tests/sim/bucket/director.h"
 #include "tests/sim/bucket/sim_bucket.h"
 #include "tests/sim/finalization.h"
@@ -40,7 +41,7 @@ class TieredPartition : public ::testing::Test, public Judge {
  protected:
   void SetUp() override {
     cluster_.node(NodeId(1)).Start();
-    FinalizeUpgrade(cluster_, Random(1));
+    FinalizeUpgrade(cluster_, Random(TestSeed(1)));
     server::CreateTopic request;
     request.name = where_.topic;
     request.partitions = request.replication_factor = 1;
@@ -116,10 +117,10 @@ class TieredPartition : public ::testing::Test, public Judge {
       {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}};
   const Swarm swarm_ = OneNodeWithABucket();
   Reached reached_;
-  World world_{1};
+  World world_{TestSeed(1)};
   SimBucket bucket_{world_, kMs, reached_};
   Cluster cluster_{world_, swarm_, *this, reached_, &bucket_};
-  Director director_{cluster_, Random(1)};
+  Director director_{cluster_, Random(TestSeed(1))};
 };
 
 // Its peers might have chosen another leader, of whose records it knows nothing.

@@ -7,6 +7,7 @@
 #include "gtest/gtest.h"
 #include "server/cluster/topic_config.h"
 #include "server/controller/controller.h"
+#include "tests/seeds.h"
 
 namespace jangada::server {
 
@@ -112,7 +113,7 @@ class TestNode final : public ControllerHost {
     options.self = MakeNode(id);
     options.seed_disks = MakeSeedNodes({1, 2, 3});
     options.first_peers = Nodes({1, 2, 3});
-    options.seed = static_cast<uint64_t>(id);
+    options.seed = TestSeed(static_cast<uint64_t>(id));
     controller = std::make_unique<Controller>(
         options, Controller::Context{executor, *transport_, liveness, *this});
     machine = std::make_unique<ControllerMachine>(*controller);

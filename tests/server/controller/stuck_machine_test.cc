@@ -5,6 +5,7 @@
 #include "server/replication/replica.h"
 #include "server/replication/write_queue.h"
 #include "storage/entry_cache.h"
+#include "tests/seeds.h"
 #include "tests/server/controller/fakes.h"
 #include "tests/storage/mem_log_store.h"
 
@@ -72,7 +73,7 @@ class StuckMachineTest : public testing::Test {
     ReplicaOptions options;
     options.group = kControllerGroup;
     options.raft.self = NodeId(1);
-    options.raft.seed = 1;
+    options.raft.seed = TestSeed(1);
     options.preferred = true;
     return options;
   }();

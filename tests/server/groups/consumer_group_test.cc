@@ -1,6 +1,7 @@
 // Groups whose partitions the server assigns, on three coordinators in virtual time.
 #include <gmock/gmock.h>
 
+#include "tests/seeds.h"
 #include "tests/server/groups/consumer_bench.h"
 
 namespace jangada::server::groups::testing {
@@ -436,7 +437,7 @@ TEST_P(RollingChange, AGroupChangesItsProtocolMemberByMemberAndBack) {
 }
 
 TEST_P(RollingChange, MembersOfBothProtocolsComeAndGoAtAnyMoment) {
-  Random random(static_cast<uint64_t>(GetParam()));
+  Random random(TestSeed(static_cast<uint64_t>(GetParam())));
   std::vector<Consumer*> running;
   for (int round = 0; round < 300; ++round) {
     const std::string name = "m" + std::to_string(round);

@@ -10,6 +10,7 @@
 #include "base/troubles.h"
 #include "server/cluster/feature_level.h"
 #include "server/groups/consumer_protocol.h"
+#include "tests/seeds.h"
 #include "tests/server/groups/groups_cluster.h"
 
 namespace jangada::server::groups::testing {
@@ -394,7 +395,7 @@ class CoordinatorStorm : public ::testing::TestWithParam<uint64_t> {};
 /// Whatever crashes and is cut off: an answered commit is read back, offsets of one client never go
 /// back, and all nodes apply the same.
 TEST_P(CoordinatorStorm, NoAnsweredCommitIsLostOrGoesBack) {
-  Random random(GetParam());
+  Random random(TestSeed(GetParam()));
   GroupsCluster cluster({.seed = GetParam(), .checkpoint_every_bytes = 2048});
   std::map<std::pair<std::string, int32_t>, int64_t> answered;
   int64_t next = 1;

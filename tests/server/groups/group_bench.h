@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "server/groups/group.h"
+#include "tests/seeds.h"
 
 namespace jangada::server::groups::testing {
 
@@ -164,7 +165,7 @@ class GroupBench {
   }
 
   GroupOptions options;
-  Random random{7};
+  Random random{TestSeed(7)};
   int64_t now_us = 1'000 * kSecond;
   GroupError fate = GroupError::kNone;  // of what is written
   bool hold_records = false;

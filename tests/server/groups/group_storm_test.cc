@@ -1,4 +1,5 @@
 // A storm of everything that clients do, and broken ones do, to one group.
+#include "tests/seeds.h"
 #include "tests/server/groups/group_bench.h"
 
 namespace jangada::server::groups::testing {
@@ -60,7 +61,7 @@ struct Client {
 class GroupStorm : public ::testing::TestWithParam<uint64_t> {};
 
 TEST_P(GroupStorm, EndsInOneStableGenerationInWhichEverybodyHasItsPart) {
-  Random random(GetParam());
+  Random random(TestSeed(GetParam()));
   GroupBench bench({.initial_delay_us = random.Chance(1, 2) ? 0 : 1 * kSecond});
   std::vector<Client> clients(1 + random.Below(5));
   for (size_t i = 0; i < clients.size(); ++i) {

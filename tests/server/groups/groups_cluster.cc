@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/security/security_state.h"
+#include "tests/seeds.h"
 
 namespace jangada::server::groups::testing {
 namespace {
@@ -39,7 +40,7 @@ class GroupsCluster::NodeObserver final : public ReplicaObserver {
 };
 
 GroupsCluster::GroupsCluster(const Options& options)
-    : options_(options), random_(options.seed), slots_(kNodes) {
+    : options_(options), random_(TestSeed(options.seed)), slots_(kNodes) {
   for (int node = 1; node <= kNodes; ++node) {
     Slot& slot = this->slot(node);
     slot.id = NodeId(node);
@@ -65,13 +66,13 @@ CoordinatorOptions GroupsCluster::OptionsOf(int node) {
   options.where = {kGroupsTopic, 0};
   options.replica.group = kShard;
   options.replica.raft.self = NodeId(node);
-  options.replica.raft.seed = options_.seed * 1000 + static_cast<uint64_t>(node);
+  options.replica.raft.seed = TestSeed(options_.seed * 1000 + static_cast<uint64_t>(node));
   options.replica.checkpoint_every_bytes = options_.checkpoint_every_bytes;
   options.replica.proposal_timeout_us = 5 * kSecond;
   options.replica.preferred = node == 1;
   options.group.initial_delay_us = options_.initial_delay_us;
   options.offsets_retention_ms = options_.offsets_retention_ms;
-  options.seed = options_.seed + static_cast<uint64_t>(node);
+  options.seed = TestSeed(options_.seed + static_cast<uint64_t>(node));
   options.metadata = [this, node] {
     return slot(node).frozen != nullptr ? slot(node).frozen : metadata_;
   };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "tests/seeds.h"
 
 namespace jangada::testing {
 
@@ -52,7 +53,9 @@ class TestCluster::NodeObserver final : public server::ReplicaObserver {
 };
 
 TestCluster::TestCluster(ClusterOptions options)
-    : options_(options), random_(options.seed), slots_(static_cast<size_t>(options.nodes)) {
+    : options_(options),
+      random_(TestSeed(options.seed)),
+      slots_(static_cast<size_t>(options.nodes)) {
   std::vector<int> first_voters;
   for (int node = 1; node <= options.nodes; ++node) {
     Slot& slot = this->slot(node);
@@ -85,7 +88,7 @@ server::PartitionOptions TestCluster::OptionsOf(int node) const {
   options.producer_expiry_check_us = options_.producer_expiry_check_us;
   options.replica.group = kGroup;
   options.replica.raft.self = NodeId(node);
-  options.replica.raft.seed = options_.seed * 1000 + static_cast<uint64_t>(node);
+  options.replica.raft.seed = TestSeed(options_.seed * 1000 + static_cast<uint64_t>(node));
   options.max_waiting_bytes = options_.max_waiting_bytes;
   options.replica.raft.max_append_bytes = options_.max_append_bytes;
   options.replica.raft.max_uncommitted_bytes = options_.max_uncommitted_bytes;

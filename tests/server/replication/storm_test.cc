@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "tests/seeds.h"
 #include "tests/server/partition/test_cluster.h"
 
 namespace jangada::testing {
@@ -18,7 +19,7 @@ constexpr int64_t kProducer = 5;
 
 /// Small windows, so that rare paths are common; each seed has its own.
 ClusterOptions OptionsFor(uint64_t seed) {
-  Random random(seed);
+  Random random(TestSeed(seed));
   ClusterOptions options{.nodes = kNodes, .first_voters = 3, .seed = seed};
   options.cache_bytes = random.Chance(1, 2) ? 5'000 : 1'000'000;
   options.checkpoint_every_bytes = random.Chance(1, 2) ? 3'000 : 50'000;
@@ -33,7 +34,9 @@ ClusterOptions OptionsFor(uint64_t seed) {
 class Storm {
  public:
   explicit Storm(uint64_t seed)
-      : random_(seed * 77), cluster_(OptionsFor(seed)), value_bytes_(200 + random_.Below(20'000)) {
+      : random_(TestSeed(seed * 77)),
+        cluster_(OptionsFor(seed)),
+        value_bytes_(200 + random_.Below(20'000)) {
     cluster_.Start(kNodes);  // not a seed node: it joins when the membership changes
     trims_ = random_.Chance(2, 3);
     fills_ = random_.Chance(1, 2);

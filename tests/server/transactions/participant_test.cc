@@ -6,6 +6,7 @@
 
 #include "server/partition/sequence_errors.h"
 #include "server/partition/visible_batches.h"
+#include "tests/seeds.h"
 #include "tests/server/partition/test_cluster.h"
 #include "tests/server/transactions/transactions_cluster.h"
 
@@ -276,7 +277,7 @@ struct Model {
 
 Model WriteInterleaved(Cluster& cluster) {
   Model model;
-  Random random(7);
+  Random random(TestSeed(7));
   std::vector<Producer> producers = {cluster.Init("a"), cluster.Init("b", false), cluster.Init("c"),
                                      cluster.Init("d", false)};
   std::vector<std::vector<int64_t>> open(producers.size());

@@ -5,6 +5,7 @@
 #include "server/partition/visible_batches.h"
 #include "storage/entry_cache.h"
 #include "storage/record_batch/record_batch.h"
+#include "tests/seeds.h"
 
 namespace jangada::server::transactions::testing {
 
@@ -85,7 +86,7 @@ struct TransactionsCluster::Node final : Transport, ReplicaObserver, Coordinator
     ReplicaOptions replica;
     replica.group = group;
     replica.raft.self = NodeId(id);
-    replica.raft.seed = group.value() * 1000 + static_cast<uint64_t>(id);
+    replica.raft.seed = TestSeed(group.value() * 1000 + static_cast<uint64_t>(id));
     replica.checkpoint_every_bytes = options.checkpoint_every_bytes;
     replica.trim_interval_us = 100'000;
     replica.preferred = id == 1;

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <set>
 
+#include "tests/seeds.h"
 #include "tests/server/partition/queues/queue_cluster.h"
 
 namespace jangada::testing {
@@ -13,7 +14,7 @@ namespace {
 class QueueStorm {
  public:
   explicit QueueStorm(uint64_t seed)
-      : random_(seed),
+      : random_(TestSeed(seed)),
         queue_({{server::kDeadLetterTopicKey, "dead"},
                 {"errors.deadletterqueue.copy.record.enable", "true"},
                 {"share.deliver.at.enable", "true"},
