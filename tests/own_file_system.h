@@ -6,8 +6,10 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <linux/types.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -17,6 +19,13 @@
 #include <string>
 
 namespace jangada {
+
+/// For the main function of a program that cuts the power. A mount namespace that another process
+/// makes would keep our file system mounted, and so shut down, across a remount. Without root this
+/// does nothing, and nothing is mounted either.
+inline void EnterOwnMountNamespace() {
+  if (::unshare(CLONE_NEWNS) == 0) ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr);
+}
 
 class OwnFileSystem {
  public:
@@ -104,6 +113,6 @@ class OwnFileSystem {
 
 #define SKIP_WITHOUT_OWN_FILE_SYSTEM(disk)                                     \
   if (::geteuid() != 0) GTEST_SKIP() << "needs root: it mounts a file system"; \
-  if (!(disk).made()) GTEST_SKIP() << "needs loop devices: none can be mounted here"
+  if (!(disk).made()) GTEST_SKIP() << "needs root with loop devices: none can be mounted here"
 
 }  // namespace jangada

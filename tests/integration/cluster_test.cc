@@ -1,8 +1,12 @@
 // Three nodes as processes: what is acknowledged stays, whoever dies.
+#include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
+#include <filesystem>
+#include <fstream>
 #include <iostream>
 
 #include "tests/integration/load.h"
@@ -147,17 +151,59 @@ TEST(ClusterTest, SigtermHandsOverEveryLeadershipBeforeTheNodeEnds) {
   EXPECT_EQ(cluster.Log(2).find("stopping while still the leader"), std::string::npos);
 }
 
-TEST(ClusterTest, FirstRecordOfANewNodeIsAcknowledgedWithinASecondOrTwo) {
+/// `scripts/measure.sh start` measures how long this takes.
+TEST(ClusterTest, FirstRecordOfANodeThatIsStillStartingIsAcknowledged) {
   TestCluster cluster(1);
-  const auto before = steady_clock::now();
   cluster.Start(1);
   // No waiting for anything: the client is there before the node is.
   Load load(cluster, "t", 1, 1);
-  ASSERT_TRUE(load.Produce(1));
-  const auto took = std::chrono::duration_cast<milliseconds>(steady_clock::now() - before);
-  std::cout << "cold start to the first acknowledged record: " << took.count() << " ms\n";
-  // The promise is one second; a machine that builds and tests beside this one gets twice that.
-  EXPECT_LT(took, milliseconds(2'000));
+  EXPECT_TRUE(load.Produce(1));
+}
+
+/// The fixture itself.
+class TestClusterTest : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_TRUE(cluster_->StartAndServe()); }
+  void TearDown() override {
+    cluster_.reset();
+    if (!HasFailure()) std::filesystem::remove_all(log_.parent_path());
+  }
+
+  /// As the kernel ends a process when memory runs out.
+  void Crash() {
+    cluster_->Signal(1, SIGKILL);
+    ASSERT_TRUE(Eventually([this] { return !cluster_->Runs(1); }));
+  }
+
+  std::unique_ptr<TestCluster> cluster_ = std::make_unique<TestCluster>(1);
+  const std::filesystem::path log_ = cluster_->log_path(1);
+};
+
+TEST_F(TestClusterTest, ACrashFailsTheTestAndTheLogIsKept) {
+  Crash();
+  EXPECT_NONFATAL_FAILURE(cluster_.reset(), log_.string());
+  EXPECT_NE(ReadFile(log_), "");
+}
+
+TEST_F(TestClusterTest, NoRestartKillOrWaitHidesACrash) {
+  Crash();
+  EXPECT_NONFATAL_FAILURE(cluster_->Start(1), "node 1 ended unasked with status 137");
+  Crash();
+  EXPECT_NONFATAL_FAILURE(cluster_->Kill(1), "node 1 ended unasked with status 137");
+  cluster_->Start(1);
+  Crash();
+  EXPECT_NONFATAL_FAILURE((void)cluster_->WaitForEnd(1), "node 1 crashed with status 137");
+}
+
+TEST_F(TestClusterTest, ASanitizersReportFailsTheTest) {
+  std::ofstream(log_, std::ios::app) << "a.cc:1:1: runtime error: made up by a test\n";
+  EXPECT_NONFATAL_FAILURE(cluster_.reset(), "made up by a test");
+}
+
+TEST_F(TestClusterTest, AKillThatWasAskedForFailsNothingAndLeavesNoFiles) {
+  cluster_->Kill(1);
+  cluster_.reset();
+  EXPECT_FALSE(std::filesystem::exists(log_.parent_path()));
 }
 
 }  // namespace

@@ -320,6 +320,7 @@ TEST(DiskTest, DisksThatAreFilledToTheLastBlockLoseNothingAndRecover) {
   // A node that met the full disk in the middle of a write has stopped with a word about it.
   for (const int node : cluster.nodes()) {
     if (cluster.Runs(node)) continue;
+    EXPECT_GT(cluster.WaitForEnd(node), 0);
     EXPECT_THAT(cluster.Log(node), HasSubstr("No space left on device"));
     start(node);
   }

@@ -105,9 +105,10 @@ void ServerProcess::Pause() const {
   }
 }
 
-void ServerProcess::Kill() {
+int ServerProcess::Kill() {
   Signal(SIGKILL);
   CHECK(Wait(std::chrono::seconds(60)).has_value());
+  return *ended_;
 }
 
 std::optional<int> ServerProcess::Wait(std::chrono::milliseconds patience) {
@@ -115,7 +116,7 @@ std::optional<int> ServerProcess::Wait(std::chrono::milliseconds patience) {
   while (!ended_) {
     int status = 0;
     if (waitpid(pid_, &status, WNOHANG) == pid_) {
-      ended_ = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+      ended_ = WIFEXITED(status) ? WEXITSTATUS(status) : kEndedBySignal + WTERMSIG(status);
     } else if (std::chrono::steady_clock::now() >= deadline) {
       break;
     } else {

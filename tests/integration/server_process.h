@@ -11,6 +11,9 @@
 
 namespace jangada::integration {
 
+/// As in a shell, the status of a process that a signal ended is this plus the signal.
+inline constexpr int kEndedBySignal = 128;
+
 class ServerProcess {
  public:
   /// What it prints is appended to `log`.
@@ -23,9 +26,9 @@ class ServerProcess {
   void Signal(int signal) const;
   /// SIGSTOP, and waits until all threads have stopped: on a busy machine some go on for a while.
   void Pause() const;
-  /// SIGKILL, and waits for its end.
-  void Kill();
-  /// How it ended: the exit code, or 128 + the signal. nullopt: it still runs.
+  /// SIGKILL, and waits for its end. Returns how it ended, as Wait does.
+  int Kill();
+  /// How it ended: the exit code, or kEndedBySignal + the signal. nullopt: it still runs.
   std::optional<int> Wait(std::chrono::milliseconds patience);
   bool Runs() { return !Wait(std::chrono::milliseconds(0)).has_value(); }
 

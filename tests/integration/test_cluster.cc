@@ -31,6 +31,15 @@ std::string SanitizerReport(const std::string& log) {
   return log.substr(line == std::string::npos ? 0 : line + 1, kLogTail);
 }
 
+/// A cluster that the tests of a suite share ends after the last of them.
+bool HasTestOrSuiteFailed() {
+  const ::testing::UnitTest& run = *::testing::UnitTest::GetInstance();
+  if (run.current_test_info() == nullptr && run.current_test_suite() != nullptr) {
+    return run.current_test_suite()->Failed();
+  }
+  return ::testing::Test::HasFailure();
+}
+
 }  // namespace
 
 TestCluster::TestCluster(int seed_nodes, std::vector<std::string> settings)
@@ -39,20 +48,28 @@ TestCluster::TestCluster(int seed_nodes, std::vector<std::string> settings)
 }
 
 TestCluster::~TestCluster() {
-  processes_.clear();
+  for (const auto& [node, process] : processes_) Kill(node);
   for (int node : nodes()) {
     const std::string report = SanitizerReport(Log(node));
-    EXPECT_EQ(report, "") << "node " << node << " ended by a sanitizer";
-  }
-  if (testing::Test::HasFailure()) {
-    for (int node : nodes()) {
-      const std::string log = Log(node);
-      std::cerr << "---- the log of node " << node << " ends with:\n"
-                << log.substr(log.size() - std::min(log.size(), kLogTail)) << "\n";
-    }
+    if (!report.empty()) Fail(node, "logged a sanitizer's report:\n" + report);
   }
   std::error_code ignored;
-  std::filesystem::remove_all(folder_, ignored);
+  if (!has_failed_ && !HasTestOrSuiteFailed()) {
+    std::filesystem::remove_all(folder_, ignored);
+    return;
+  }
+  for (int node : nodes()) {
+    std::filesystem::remove_all(data_dir(node), ignored);  // hundreds of megabytes
+    const std::string log = Log(node);
+    std::cerr << "---- the log of node " << node << " ends with:\n"
+              << log.substr(log.size() - std::min(log.size(), kLogTail)) << "\n";
+  }
+  std::cerr << "The nodes' logs are kept in " << folder_ << "\n";
+}
+
+void TestCluster::Fail(int node, const std::string& what) {
+  has_failed_ = true;
+  ADD_FAILURE() << "node " << node << " " << what << "\nIts log is " << log_path(node);
 }
 
 int TestCluster::AddJoiner() {
@@ -75,13 +92,14 @@ std::string TestCluster::SeedNodes() const {
 }
 
 void TestCluster::Start(int node, const std::vector<std::string>& more_settings) {
+  if (processes_.contains(node)) Kill(node);
   const Ports& ports = ports_.at(node);
   const auto local = [](int port) { return "127.0.0.1:" + std::to_string(port); };
   std::vector<std::string> settings{
       "data_dir=" + data_dir(node),       "node.id=" + std::to_string(node),
       "cluster.founders=" + SeedNodes(),  "grpc.listen=" + local(ports.grpc),
       "peer.listen=" + local(ports.peer), "kafka.listen=" + local(ports.kafka),
-      "http.listen=" + local(ports.http),
+      "http.listen=" + local(ports.http), "trash.min_free_bytes=0",
   };
   if (node > seed_nodes_) settings.push_back("cluster.join=true");
   settings.insert(settings.end(), settings_.begin(), settings_.end());
@@ -92,6 +110,7 @@ void TestCluster::Start(int node, const std::vector<std::string>& more_settings)
     arguments.push_back(setting);
   }
   processes_[node] = std::make_unique<ServerProcess>(arguments, log_path(node));
+  unchecked_.insert(node);
 }
 
 void TestCluster::StartAll() {
@@ -119,7 +138,13 @@ bool TestCluster::StartAndServe() {
   return WaitServing(nodes());
 }
 
-void TestCluster::Kill(int node) { processes_.at(node)->Kill(); }
+void TestCluster::Kill(int node) {
+  const bool was_running = Runs(node);
+  const int status = processes_.at(node)->Kill();
+  if (unchecked_.erase(node) > 0 && (!was_running || status != kEndedBySignal + SIGKILL)) {
+    Fail(node, "ended unasked with status " + std::to_string(status));
+  }
+}
 
 void TestCluster::Signal(int node, int signal) { processes_.at(node)->Signal(signal); }
 
@@ -128,12 +153,17 @@ void TestCluster::Pause(int node) { processes_.at(node)->Pause(); }
 void TestCluster::Resume(int node) { processes_.at(node)->Signal(SIGCONT); }
 
 int TestCluster::Terminate(int node) {
+  if (!Runs(node)) Fail(node, "had ended before it was asked to");
   processes_.at(node)->Signal(SIGTERM);
   return WaitForEnd(node);
 }
 
 int TestCluster::WaitForEnd(int node, std::chrono::milliseconds patience) {
-  return processes_.at(node)->Wait(patience).value_or(-1);
+  const std::optional<int> status = processes_.at(node)->Wait(patience);
+  if (status && unchecked_.erase(node) > 0 && *status > kEndedBySignal) {
+    Fail(node, "crashed with status " + std::to_string(*status));
+  }
+  return status.value_or(-1);
 }
 
 bool TestCluster::Runs(int node) {

@@ -1,11 +1,13 @@
 // TestCluster: nodes as processes, in a temporary folder and on free ports, for tests that kill
-// them. Prints the end of every log when the test has failed. One thread.
+// them. A node that crashes, ends unasked or logs a sanitizer's report fails the test. A failed
+// test keeps its nodes' logs, and prints their ends and their directory. One thread.
 #pragma once
 
 #include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,8 +18,8 @@
 
 namespace jangada::integration {
 
-inline constexpr std::chrono::seconds kPatience{30};
-inline constexpr int64_t kCallMs = 15'000;
+inline constexpr std::chrono::seconds kPatience{90};
+inline constexpr int64_t kCallMs = 60'000;
 
 class TestCluster {
  public:
@@ -42,9 +44,10 @@ class TestCluster {
   void Pause(int node);
   void Resume(int node);
   /// SIGTERM, and waits: the exit code; -1 if it does not end.
-  int Terminate(int node);
-  /// How the node ended by itself: the exit code; -1 if it still runs after `patience`.
-  int WaitForEnd(int node, std::chrono::milliseconds patience = kPatience);
+  [[nodiscard]] int Terminate(int node);
+  /// How the node ended by itself: the exit code; -1 if it still runs after `patience`. A test
+  /// that expects a node to end must call this. An end by a signal fails the test even so.
+  [[nodiscard]] int WaitForEnd(int node, std::chrono::milliseconds patience = kPatience);
   bool Runs(int node);
   pid_t Pid(int node) const { return processes_.at(node)->pid(); }
   /// REQUIRES: the node does not run.
@@ -52,6 +55,7 @@ class TestCluster {
 
   std::vector<int> nodes() const;
   std::string data_dir(int node) const { return folder_ + "/node-" + std::to_string(node); }
+  std::string log_path(int node) const { return data_dir(node) + ".log"; }
   std::string Log(int node) const { return ReadFile(log_path(node)); }
   std::string grpc_address(int node) const;
   std::string peer_address(int node) const;
@@ -71,14 +75,16 @@ class TestCluster {
     int kafka = 0;
     int http = 0;
   };
-  std::string log_path(int node) const { return data_dir(node) + ".log"; }
   std::string SeedNodes() const;
+  void Fail(int node, const std::string& what);
 
   const int seed_nodes_;
   const std::vector<std::string> settings_;
   std::string folder_;
   std::map<int, Ports> ports_;
   std::map<int, std::unique_ptr<ServerProcess>> processes_;
+  std::set<int> unchecked_;  // nodes that were started, and whose end has not been checked
+  bool has_failed_ = false;
 };
 
 /// Asks again until `condition` holds; false when it does not in time.

@@ -196,7 +196,7 @@ TEST(WatchTest, ANodeIsNotReadyWhileOneOfItsThreadsHangs) {
   const auto page = [&](const char* path) { return Body(Get(HttpPort(cluster, 1), path)); };
   {
     const HungThread shard(cluster.Pid(1), "shard-0");
-    if (shard.forbidden()) GTEST_SKIP() << "no process may be traced here";
+    if (shard.forbidden()) GTEST_SKIP() << "needs root: it traces a process";
     ASSERT_TRUE(shard.hangs());
     EXPECT_TRUE(Eventually([&] { return !IsReady(cluster, 1); }));
     EXPECT_THAT(page("/readyz"), HasSubstr("has not answered for 5 s"));
