@@ -25,23 +25,21 @@ TEST_F(ClientTest, ALeaderThatDiesWithItsAnswersUnsentLosesAndDoublesNothing) {
   SetLeader(At("t", 0), std::nullopt);
   std::this_thread::sleep_for(std::chrono::milliseconds(50));  // an election
   SetLeader(At("t", 0), NodeId(2));
-  ASSERT_TRUE(producer.Flush(20'000));
+  ASSERT_TRUE(producer.Flush(kCallTimeoutMs));
   ExpectEachOnceInOrder(deliveries, "t", 2, kCount);
 }
 
 TEST_F(ClientTest, AHangingLeaderIsLeftWhenAnotherLeads) {
+  DisableClientTimers();
   CreateTopic("t", 1, NodeId(1));
   Deliveries deliveries;
-  Producer producer(*client_, kQuick);
+  Producer producer(*client_, kQuickWithoutTimeouts);
   producer.Send("t", Numbered(0), deliveries.For(0));
   ASSERT_TRUE(deliveries.Await(1));
   nodes_[1]->broker.HoldAnswers(true);
   producer.Send("t", Numbered(1), deliveries.For(1));
   SetLeader(At("t", 0), NodeId(2));
-  const auto started = std::chrono::steady_clock::now();
-  ASSERT_TRUE(deliveries.Await(2));
-  EXPECT_LT(std::chrono::steady_clock::now() - started, std::chrono::milliseconds(2400))
-      << "it need not wait for the try's end";
+  ASSERT_TRUE(deliveries.Await(2)) << "it need not wait for the try's end";
   ExpectEachOnceInOrder(deliveries, "t", 1, 2);
 }
 
@@ -99,7 +97,7 @@ TEST_F(ClientTest, LeadersThatMoveAllTheTimeAreFollowed) {
   });
   constexpr int kCount = 3000;
   for (int i = 0; i < kCount; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
-  const bool flushed = producer.Flush(20'000);
+  const bool flushed = producer.Flush(kCallTimeoutMs);
   done = true;
   mover.join();
   ASSERT_TRUE(flushed);
@@ -135,7 +133,7 @@ TEST_F(ClientTest, TroublesThatPassAreWaitedOut) {
   Deliveries deliveries;
   Producer producer(*client_, kQuick);
   for (int i = 0; i < 500; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
-  ASSERT_TRUE(producer.Flush(20'000));
+  ASSERT_TRUE(producer.Flush(kCallTimeoutMs));
   ExpectEachOnceInOrder(deliveries, "t", 1, 500);
 }
 
@@ -151,7 +149,7 @@ TEST_F(ClientTest, ARecordThatIsRefusedFailsAloneAndTheRestKeepTheirOrder) {
   Deliveries deliveries;
   Producer producer(*client_, options);
   for (int i = 0; i < 60; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
-  ASSERT_TRUE(producer.Flush(20'000));
+  ASSERT_TRUE(producer.Flush(kCallTimeoutMs));
   const auto results = deliveries.results();
   EXPECT_EQ(results.at(20).error().code, ErrorCode::kRecordTooLarge);
   std::vector<int> held;
@@ -176,28 +174,27 @@ TEST_F(ClientTest, AnUnknownTopicFailsSoon) {
 }
 
 TEST_F(ClientTest, WhatWaitsForATopicThatWasDeletedFailsSoon) {
+  DisableClientTimers();
   CreateTopic("t", 1, NodeId(1));
   Deliveries deliveries;
-  Producer producer(*client_, kQuick);
+  Producer producer(*client_, kQuickWithoutTimeouts);
   ASSERT_TRUE(producer.Send("t", Numbered(0)).get().ok());
   cluster_.DeleteTopic("t");
-  constexpr int kCount = 500;  // in many more batches than may be under way
+  // In so many batches that a wait for each of them would outlast the test.
+  constexpr int kCount = 5'000;
   for (int i = 0; i < kCount; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
-  const auto started = std::chrono::steady_clock::now();
   ASSERT_TRUE(deliveries.Await(kCount));
-  EXPECT_LT(std::chrono::steady_clock::now() - started, std::chrono::seconds(10));
   for (const auto& [number, result] : deliveries.results()) {
     EXPECT_EQ(result.error().code, ErrorCode::kUnknownTopic) << result.error();
   }
 }
 
 TEST_F(ClientTest, ATopicThatWasMissedIsFoundSoonAfterItIsMade) {
-  Producer producer(*client_, kQuick);
+  DisableClientTimers();
+  Producer producer(*client_, kQuickWithoutTimeouts);
   EXPECT_EQ(producer.Send("t", Numbered(0)).get().error().code, ErrorCode::kUnknownTopic);
   CreateTopic("t", 1, NodeId(1));
-  const auto started = std::chrono::steady_clock::now();
   EXPECT_TRUE(Eventually([&] { return producer.Send("t", Numbered(1)).get().ok(); }));
-  EXPECT_LT(std::chrono::steady_clock::now() - started, std::chrono::seconds(5));
 }
 
 TEST_F(ClientTest, ATopicMadeAnewWithFewerPartitionsGetsTheRecordsOfEveryKey) {
@@ -251,7 +248,7 @@ TEST_F(ClientTest, SendWaitsWhileTheBufferIsFull) {
   EXPECT_LT(sent, 150) << "400 records cost four times the buffer";
   nodes_[1]->broker.ReleaseAnswers();
   sender.join();
-  ASSERT_TRUE(producer.Flush(20'000));
+  ASSERT_TRUE(producer.Flush(kCallTimeoutMs));
   ExpectEachOnceInOrder(deliveries, "t", 1, 400);
 }
 
@@ -264,7 +261,7 @@ TEST_F(ClientTest, ARecordThatNoRequestCanCarryIsRefusedAtOnceAndAlone) {
   producer.Send("t", Numbered(0), deliveries.For(0));
   producer.Send("t", {.value = std::string(64 << 10, 'x')}, deliveries.For(1));
   producer.Send("t", Numbered(2), deliveries.For(2));
-  ASSERT_TRUE(producer.Flush(20'000));
+  ASSERT_TRUE(producer.Flush(kCallTimeoutMs));
   const auto results = deliveries.results();
   EXPECT_TRUE(results.at(0).ok());
   ASSERT_FALSE(results.at(1).ok());

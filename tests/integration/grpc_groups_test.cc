@@ -27,6 +27,7 @@ using Response = v1::GroupMemberResponse;
 
 constexpr const char* kGroup = "readers";
 constexpr int kSessionMs = 6'000;
+constexpr int kSessionBeyondTestMs = 1'800'000;
 
 /// One member: a stream with heartbeats, that gives up what it is asked to.
 class Member {
@@ -36,7 +37,8 @@ class Member {
     std::map<int32_t, int64_t> offsets;  // partition -> where it begins
   };
 
-  Member(const std::string& address, const std::string& member_id = {}, int32_t generation = 0)
+  Member(const std::string& address, const std::string& member_id = {}, int32_t generation = 0,
+         int session_ms = kSessionMs)
       : stub_(v1::ConsumerGroup::NewStub(
             grpc::CreateChannel(address, grpc::InsecureChannelCredentials()))),
         stream_(stub_->Join(&context_)),
@@ -45,7 +47,7 @@ class Member {
     auto* subscribe = request.mutable_subscribe();
     subscribe->set_group(kGroup);
     subscribe->add_topics("t");
-    subscribe->set_session_timeout_ms(kSessionMs);
+    subscribe->set_session_timeout_ms(session_ms);
     subscribe->set_member_id(member_id);
     subscribe->set_generation(generation);
     Say(request);
@@ -219,7 +221,8 @@ class GrpcGroupsTest : public ::testing::Test {
 };
 
 TEST_F(GrpcGroupsTest, MembersShareATopicAndTakeOverFromOneThatIsKilled) {
-  const auto one = Join(1), two = Join(2);
+  const auto one = std::make_unique<Member>(cluster_.grpc_address(1), "", 0, kSessionBeyondTestMs);
+  const auto two = Join(2);
   ASSERT_TRUE(Eventually([&] { return Divided({one.get(), two.get()}); }));
   const int32_t theirs = two->place().offsets.begin()->first;
   EXPECT_EQ(two->Commit(theirs, 7), "");
@@ -232,7 +235,7 @@ TEST_F(GrpcGroupsTest, MembersShareATopicAndTakeOverFromOneThatIsKilled) {
   one->Leave();
   ASSERT_TRUE(one->End().has_value());
   EXPECT_TRUE(one->End()->ok()) << one->End()->error_message();
-  EXPECT_TRUE(Eventually([&] { return Divided({three.get()}); }, std::chrono::seconds(4)))
+  EXPECT_TRUE(Eventually([&] { return Divided({three.get()}); }, kPatience / 2))
       << "who leaves is not waited for";
 }
 
@@ -283,7 +286,7 @@ TEST_F(GrpcGroupsTest, NewPartitionsAreDividedToo) {
 TEST_F(GrpcGroupsTest, MembersOfOneDoorKeepTheOtherOut) {
   const auto one = Join(1);
   ASSERT_TRUE(Eventually([&] { return Divided({one.get()}); }));
-  const std::string kcat = "timeout 20 kcat -b " + cluster_.kafka_address(1) + " -G " + kGroup +
+  const std::string kcat = "timeout 60 kcat -b " + cluster_.kafka_address(1) + " -G " + kGroup +
                            " -X auto.offset.reset=earliest -c 1 -d cgrp t 2>&1";
   std::array<char, 4096> line{};
   std::string said;

@@ -193,13 +193,10 @@ TEST_F(KcatGroupsTest, MembersShareATopicAndOneTakesOverFromAnotherThatIsKilled)
 TEST_F(KcatGroupsTest, AMemberThatLeavesHandsOverAtOnce) {
   auto first = Member("first");
   ASSERT_TRUE(Eventually([&] { return first->assigned().size() == 4; }));
-  auto second = Member("second");
+  auto second = Member("second", "-X session.timeout.ms=300000");  // outlasts every wait
   ASSERT_TRUE(Eventually([&] { return second->assigned().size() == 2; }));
   second->End(SIGTERM);
-  const auto began = std::chrono::steady_clock::now();
   ASSERT_TRUE(Eventually([&] { return first->assigned().size() == 4; }));
-  // Its session would last 6 s more.
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(5));
 }
 
 TEST_F(KcatGroupsTest, CooperativeMembersGiveBackOnlyWhatAnotherIsToHave) {
@@ -273,7 +270,7 @@ TEST_F(KcatGroupsTest, MembersGoOnWithoutARebalanceWhenTheirCoordinatorIsKilled)
 TEST_F(KcatGroupsTest, TheTopicOfTheGroupsIsTheClustersOwn) {
   Member("first", "-e")->Wait();
   ASSERT_NE(Coordinator(), 0);
-  const std::string kcat = "timeout 30 kcat -b " + brokers();
+  const std::string kcat = "timeout 60 kcat -b " + brokers();
   EXPECT_NE(system(("echo x | " + kcat +
                     " -P -t __consumer_offsets -p 0 -X message.timeout.ms=5000"
                     " 2>/dev/null")

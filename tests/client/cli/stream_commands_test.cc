@@ -29,7 +29,9 @@ class StreamCommandsTest : public ClientTest {
     ClientTest::TearDown();
   }
 
-  client::Context context() { return {.client = *client_, .timeout_ms = kCallTimeoutMs}; }
+  client::Context context(int64_t timeout_ms = kCallTimeoutMs) {
+    return {.client = *client_, .timeout_ms = timeout_ms};
+  }
 
  private:
   std::string file_;
@@ -106,10 +108,8 @@ TEST_F(StreamCommandsTest, ACountThatIsInterruptedIsUnmet) {
     EXPECT_TRUE(Eventually([&] { return nodes_[1]->broker.fetches > 0; }));
     raise(SIGINT);
   });
-  const auto started = std::chrono::steady_clock::now();
-  const Status status = ConsumeCommand(context(), options);
+  const Status status = ConsumeCommand(context(kOutlastsTestMs), options);
   interrupter.join();
-  EXPECT_LT(std::chrono::steady_clock::now() - started, std::chrono::milliseconds(kCallTimeoutMs));
   ASSERT_FALSE(status.ok());
 }
 
@@ -176,12 +176,9 @@ TEST_F(StreamCommandsTest, ARangeWhoseRecordsWereDeletedMeanwhileIsThrough) {
   cluster_.DeleteRecords(At("t", 0), 10);
   ConsumeOptions options;
   options.topics = {"t"};
-  const auto started = std::chrono::steady_clock::now();
   const Status status =
-      PrintRanges(context(), options, {{{"t", 0}, {.start = 0, .end = 10}}}, true);
+      PrintRanges(context(kOutlastsTestMs), options, {{{"t", 0}, {.start = 0, .end = 10}}}, true);
   EXPECT_TRUE(status.ok());
-  EXPECT_LT(std::chrono::steady_clock::now() - started,
-            std::chrono::milliseconds(kCallTimeoutMs / 2));
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ TEST_F(GrpcServerTest, UnaryCallsUnderWayAreAnsweredWithinTheGrace) {
   grpc::Status status;
   std::thread client([&] { status = TryProduce(node_, One("t", 0, "v")); });
   ASSERT_TRUE(Eventually([&] { return node_.broker.produces.load() == 1; }));
-  node_.server->BeginShutdown(10'000'000);
+  node_.server->BeginShutdown(60'000'000);
   node_.broker.ReleaseAnswers();
   client.join();
   EXPECT_TRUE(status.ok()) << status.error_message();
@@ -58,12 +58,15 @@ TEST_F(GrpcServerTest, UnaryCallsUnderWayAreAnsweredWithinTheGrace) {
 
 TEST_F(GrpcServerTest, CallsThatWaitForALeaderEndWithTheGrace) {
   SetLeader({"t", 0}, std::nullopt);
+  v1::ProduceRequest patient = One("t", 0, "v");
+  patient.set_timeout_ms(120'000);
   grpc::Status status;
-  std::thread client([&] { status = TryProduce(node_, One("t", 0, "v")); });
+  std::thread client([&] { status = TryProduce(node_, patient, std::chrono::hours(1)); });
   ASSERT_TRUE(Eventually([&] { return node_.broker.produces.load() >= 1; }));
   const auto began = std::chrono::steady_clock::now();
   node_.server->Shutdown(100'000);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(3));
+  EXPECT_LT(std::chrono::steady_clock::now() - began, kTestDeadline)
+      << "it waited for the call's timeout";
   client.join();
   EXPECT_FALSE(status.ok());
 }

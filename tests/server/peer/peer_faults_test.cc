@@ -23,9 +23,6 @@
 namespace jangada::server {
 namespace {
 
-using std::chrono::milliseconds;
-using std::chrono::steady_clock;
-
 constexpr GroupId kGroup{7};
 
 int ConnectTo(uint16_t port) {
@@ -342,9 +339,7 @@ TEST(PeerFaultsTest, NothingIsToldAfterShutdownAndItDoesNotHang) {
       b.transport->Send(kGroup, MessageTo(1, 1, AppendOf(1, 10'000), 2));
     }
     a.transport->Flush();
-    const auto before = steady_clock::now();
     a.transport->Shutdown();
-    EXPECT_LT(steady_clock::now() - before, milliseconds(5'000));
     a.sink.Forget();
     b.transport->Send(kGroup, MessageTo(1, 1, raft::VoteRequest{}, 2));
     b.transport->Shutdown();

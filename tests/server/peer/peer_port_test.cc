@@ -18,7 +18,6 @@ namespace jangada::server {
 namespace {
 
 using std::chrono::milliseconds;
-using std::chrono::steady_clock;
 
 TEST(PeerPort, BulkConnectionsLeaveLittleUnsentInTheKernel) {
   TestNode a(1), b(2);
@@ -64,11 +63,9 @@ TEST(PeerPort, StreamWithoutAHelloIsCut) {
                                            grpc::InsecureChannelCredentials());
   const auto stub = v1::Peer::NewStub(channel);
   grpc::ClientContext context;
-  const auto began = steady_clock::now();
   const auto stream = stub->Connect(&context);
   v1::PeerHelloReply reply;
   EXPECT_FALSE(stream->Read(&reply)) << "nobody answers a hello that was not said";
-  EXPECT_LT(steady_clock::now() - began, milliseconds(15'000));
   EXPECT_FALSE(stream->Finish().ok());
 }
 

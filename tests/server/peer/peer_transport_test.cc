@@ -9,7 +9,9 @@
 #include <string>
 #include <thread>
 
+#include "server/peer/peer_link.h"
 #include "tests/server/peer/recording_sink.h"
+#include "tests/server/peer/stepped_executor.h"
 #include "tests/server/peer/test_messages.h"
 #include "tests/server/peer/test_node.h"
 #include "tests/useless_proxy.h"
@@ -155,9 +157,7 @@ TEST(PeerTransportTest, CallWhoseReplyIsDroppedEndsAtOnce) {
   TestNode a(1), b(2);
   ConnectAll({&a, &b});
   b.sink.SetAnswer([](PeerCall, Callback<Result<Bytes>>) {});
-  const auto before = steady_clock::now();
-  EXPECT_EQ(a.Ask(NodeId(2), "m", "", milliseconds(15'000)).error().code, ErrorCode::kTimeout);
-  EXPECT_LT(steady_clock::now() - before, milliseconds(10'000));
+  EXPECT_EQ(a.Ask(NodeId(2), "m", "", std::chrono::hours(1)).error().code, ErrorCode::kTimeout);
 }
 
 TEST(PeerTransportTest, CallToAPeerThatIsGoneIsSurelyNotAsked) {
@@ -187,34 +187,64 @@ TEST(PeerTransportTest, ShutdownEndsCallsUnderWay) {
   EXPECT_EQ(ended.get_future().get(), ErrorCode::kShuttingDown);
 }
 
-TEST(PeerTransportTest, PeerThatIsGoneIsNoticedWithin200Milliseconds) {
-  TestNode a(1), b(2);
-  ConnectAll({&a, &b});
-  // A stream must have stood a while to be dialed again at once: see kStableUs.
-  std::this_thread::sleep_for(milliseconds(1'100));
-  const auto before = steady_clock::now();
-  b.transport->Shutdown();
-  ASSERT_TRUE(a.sink.WaitForRefused(NodeId(2)));
-  for (const auto& notice : a.sink.seen().unreachable) {
-    if (notice.refused) {
-      EXPECT_LT(notice.when - before, milliseconds(200));
-      break;
-    }
-  }
-}
-
-TEST(PeerTransportTest, PeerThatReturnsIsConnectedWithinASecond) {
+TEST(PeerTransportTest, PeerThatReturnsIsConnectedAndGetsMessages) {
   TestNode a(1), b(2);
   ConnectAll({&a, &b});
   b.transport.reset();
   std::this_thread::sleep_for(milliseconds(1'500));  // long enough for the longest backoff
   a.sink.Forget();
-  const auto before = steady_clock::now();
   b.Restart(IdentityOf(2));
   ASSERT_TRUE(a.sink.WaitForConnected(NodeId(2)));
-  EXPECT_LT(steady_clock::now() - before, milliseconds(1'000));
   a.transport->Send(kGroup, MessageTo(2, 1, AppendOf(1, 10)));
   EXPECT_TRUE(b.sink.WaitForMessages(1));
+}
+
+/// A link whose timers run in virtual time, to a real peer.
+class PeerLinkTest : public ::testing::Test {
+ protected:
+  static constexpr int64_t kOneSecondUs = 1'000'000;
+
+  void Dial() {
+    executor_.Run([this] { link_->Start(); });
+  }
+  void TearDown() override {
+    std::promise<void> stopped;
+    executor_.Run([&] { link_->Stop([&stopped] { stopped.set_value(); }); });
+    stopped.get_future().wait();
+    executor_.Stop();
+  }
+  bool WaitForFailedDials(size_t count) {
+    return sink_.WaitFor([count](const auto& seen) { return seen.unreachable.size() >= count; });
+  }
+
+  TestNode peer_{2};
+  RecordingSink sink_;
+  SteppedExecutor executor_;
+  PeerContext context_{IdentityOf(1), sink_, executor_};
+  const std::shared_ptr<PeerLink> link_ =
+      std::make_shared<PeerLink>(context_, peer_.id, std::vector{peer_.endpoint});
+};
+
+TEST_F(PeerLinkTest, PeerThatIsGoneIsNoticedWithoutWaitingForATimer) {
+  Dial();
+  ASSERT_TRUE(sink_.WaitForConnected(peer_.id));
+  // A stream must have stood a while to be dialed again at once: see kStableUs.
+  executor_.Advance(kOneSecondUs);
+  // On the link's thread, so that it finds the streams and the port closed together, as by a kill.
+  executor_.Run([this] { peer_.transport->Shutdown(); });
+  EXPECT_TRUE(sink_.WaitForRefused(peer_.id));
+}
+
+TEST_F(PeerLinkTest, PeerThatReturnsIsConnectedWithinASecond) {
+  constexpr size_t kDials = 10;  // enough for the longest backoff
+  peer_.transport->Shutdown();
+  Dial();
+  for (size_t dials = 1; dials <= kDials; ++dials) {
+    ASSERT_TRUE(WaitForFailedDials(dials));
+    if (dials == kDials) peer_.Restart(IdentityOf(2));
+    executor_.Advance(kOneSecondUs - 1);
+  }
+  EXPECT_TRUE(sink_.WaitForConnected(peer_.id));
 }
 
 }  // namespace

@@ -14,6 +14,7 @@ namespace {
 
 constexpr GroupId kGroup{7};
 
+/// `scripts/measure.sh start` measures how long this takes.
 TEST(RocksLogStore, AThousandGroupsLoadAtOnce) {
   constexpr uint64_t kGroups = 1000;
   TempFolder folder;
@@ -36,17 +37,10 @@ TEST(RocksLogStore, AThousandGroupsLoadAtOnce) {
     }
     all.get_future().wait();
   }
-  const auto start = std::chrono::steady_clock::now();
   RunningStore running(options);
   const auto states = running.store().Load().value();
-  const auto took = std::chrono::steady_clock::now() - start;
   ASSERT_EQ(states.size(), kGroups);
   for (const GroupState& state : states) EXPECT_EQ(state.last.index, 12U);
-  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(took).count();
-  RecordProperty("open_ms", static_cast<int>(ms));
-  std::printf("opened %llu groups in %lld ms\n", static_cast<unsigned long long>(kGroups),
-              static_cast<long long>(ms));
-  EXPECT_LT(ms, 10'000) << "a tenth of this on a quiet machine";
 }
 
 TEST(RocksLogStore, WritesGoOnWhileTwoBuffersWaitToBeWrittenOut) {

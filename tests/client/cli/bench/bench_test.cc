@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cmath>
 #include <random>
 
@@ -85,12 +86,16 @@ TEST(BenchLength, ANumberOfRecordsHasNoWarmUpAndNoEnd) {
 }
 
 TEST(Pace, IsEvenFromTheFirstOn) {
+  const auto began = std::chrono::steady_clock::now();
   Pace pace(1000);
   EXPECT_LE(pace.UntilNextUs(), 0);
   int64_t last = 0;
   for (int i = 0; i < 99; ++i) last = pace.UntilNextUs();
+  const auto asking =
+      std::chrono::ceil<std::chrono::microseconds>(std::chrono::steady_clock::now() - began);
   EXPECT_LE(last, 99'000);
-  EXPECT_GT(last, 99'000 - 50'000) << "the hundredth is due after 99 ms, however fast we ask";
+  EXPECT_GE(last, 99'000 - asking.count())
+      << "the hundredth is due after 99 ms, however fast we ask";
   EXPECT_EQ(Pace(0).UntilNextUs(), 0);
 }
 

@@ -4,6 +4,7 @@
 
 #include <future>
 
+#include "server/broker/limits.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/forwarding/forwarded_produce.h"
 #include "tests/server/grpc/cutting_proxy.h"
@@ -129,9 +130,9 @@ TEST_F(ForwardingBrokerTest, WithoutALeaderInTimeTheCallSaysThatNothingWasDone) 
 
   v1::ProduceRequest hasty = One("t", 0, "a");
   hasty.set_timeout_ms(100);
-  const auto began = steady_clock::now();
+  const int tries_before = here_.broker.produces;
   EXPECT_EQ(Detail(TryProduce(here_, hasty)).code(), "NOT_LEADER");
-  EXPECT_LT(steady_clock::now() - began, milliseconds(5'000));
+  EXPECT_LE(here_.broker.produces - tries_before, 10) << "more tries than fit into its timeout";
 }
 
 TEST_F(ForwardingBrokerTest, LeaderThatRefusesConnectionsIsSurelyNotReached) {
@@ -257,7 +258,9 @@ TEST_F(ForwardingBrokerTest, LeaderThatAnswersNothingIsLookedForAnewWhenThatIsSa
 }
 
 TEST_F(ForwardingBrokerTest, ClientThatGoesTakesItsForwardedCallWithIt) {
-  const auto context = Context();
+  constexpr milliseconds kLongestPoll{kMaxFetchWaitUs / 1000};
+  const auto poll_ends = steady_clock::now() + kLongestPoll;
+  const auto context = Context(2 * kLongestPoll);
   std::thread leaver([&] {
     EXPECT_TRUE(Eventually([&] { return leader_.broker.fetches.load() >= 1; }));
     context->TryCancel();
@@ -265,15 +268,14 @@ TEST_F(ForwardingBrokerTest, ClientThatGoesTakesItsForwardedCallWithIt) {
   v1::FetchRequest fetch;
   fetch.set_topic("t");
   fetch.set_min_bytes(1);
-  fetch.set_max_wait_ms(15'000);
+  fetch.set_max_wait_ms(kLongestPoll.count());
   v1::FetchResponse fetched;
   EXPECT_EQ(here_.log->Fetch(context.get(), fetch, &fetched).error_code(),
             grpc::StatusCode::CANCELLED);
   leaver.join();
   // With grace enough for the whole poll: if it were still waiting, this would take as long.
-  const auto began = steady_clock::now();
-  leader_.server->Shutdown(14'000'000);
-  EXPECT_LT(steady_clock::now() - began, std::chrono::seconds(5));
+  leader_.server->Shutdown(2 * kMaxFetchWaitUs);
+  EXPECT_LT(steady_clock::now(), poll_ends);
 }
 
 TEST_F(ForwardingBrokerTest, PartitionCallsOfAdminReachTheLeader) {
