@@ -16,8 +16,6 @@
 namespace jangada::server {
 namespace {
 
-/// Longer than a line takes on a busy disk, and less than a heartbeat interval.
-constexpr std::chrono::milliseconds kPatience{100};
 /// Of a process that ends.
 constexpr std::chrono::seconds kLastPatience{1};
 /// That wait for the disk; later ones are lost, and counted.
@@ -30,7 +28,8 @@ constexpr std::chrono::milliseconds kGather{10};
 }  // namespace
 
 struct AsyncLogger::State {
-  explicit State(spdlog::sink_ptr sink) : to(std::move(sink)) {}
+  State(spdlog::sink_ptr sink, std::chrono::milliseconds longest_wait)
+      : to(std::move(sink)), patience(longest_wait) {}
 
   /// The thread's life.
   void Write();
@@ -42,6 +41,7 @@ struct AsyncLogger::State {
   bool IsFlood();
 
   const spdlog::sink_ptr to;
+  const std::chrono::milliseconds patience;
   std::mutex mutex;
   std::condition_variable news;
   std::condition_variable written;
@@ -97,7 +97,7 @@ void AsyncLogger::State::Await(std::unique_lock<std::mutex>& lock) {
   const uint64_t mine = awaited = came;
   news.notify_one();
   if (hangs) return;
-  hangs = !written.wait_for(lock, kPatience, [this, mine] { return done >= mine; });
+  hangs = !written.wait_for(lock, patience, [this, mine] { return done >= mine; });
 }
 
 bool AsyncLogger::State::IsFlood() {
@@ -109,7 +109,8 @@ bool AsyncLogger::State::IsFlood() {
   return ++in_span > kFloodLines;
 }
 
-AsyncLogger::AsyncLogger(spdlog::sink_ptr to) : state_(std::make_shared<State>(std::move(to))) {
+AsyncLogger::AsyncLogger(spdlog::sink_ptr to, std::chrono::milliseconds patience)
+    : state_(std::make_shared<State>(std::move(to), patience)) {
   // No signal is for this thread.
   sigset_t all;
   sigset_t before;

@@ -8,6 +8,7 @@
 
 #include <spdlog/sinks/sink.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -15,9 +16,13 @@ namespace jangada::server {
 
 class AsyncLogger final : public spdlog::sinks::sink {
  public:
+  /// Longer than a line takes on a busy disk, and less than a heartbeat interval.
+  static constexpr std::chrono::milliseconds kDefaultPatience{100};
+
   /// `to` is called by that thread alone; its formatter says how lines look. It is flushed
-  /// after whatever is written, so the logger needs no flush level.
-  explicit AsyncLogger(spdlog::sink_ptr to);
+  /// after whatever is written, so the logger needs no flush level. A disk that takes longer
+  /// than `patience` counts as hung.
+  explicit AsyncLogger(spdlog::sink_ptr to, std::chrono::milliseconds patience = kDefaultPatience);
   /// Waits for what is still to be written, but not for long.
   ~AsyncLogger() override;
 

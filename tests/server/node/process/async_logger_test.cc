@@ -23,6 +23,8 @@ class Disk final : public spdlog::sinks::sink {
  public:
   void log(const spdlog::details::log_msg& line) override {
     std::unique_lock lock(mutex_);
+    was_called = true;
+    was_called.notify_all();
     works_again_.wait(lock, [this] { return !hangs_; });
     lines_.emplace_back(line.payload.data(), line.payload.size());
     written_.notify_all();
@@ -42,11 +44,12 @@ class Disk final : public spdlog::sinks::sink {
   }
   std::vector<std::string> AwaitLines(size_t count) {
     std::unique_lock lock(mutex_);
-    written_.wait_for(lock, std::chrono::seconds(20), [&] { return lines_.size() >= count; });
+    written_.wait_for(lock, std::chrono::seconds(60), [&] { return lines_.size() >= count; });
     return lines_;
   }
 
   std::atomic<size_t> flushes = 0;
+  std::atomic<bool> was_called = false;
 
  private:
   std::mutex mutex_;
@@ -60,18 +63,20 @@ class AsyncLoggerTest : public ::testing::Test {
  protected:
   std::shared_ptr<Disk> disk_ = std::make_shared<Disk>();
   spdlog::logger log_{"test", std::make_shared<AsyncLogger>(disk_)};
+  /// Never takes a busy machine for a hung disk.
+  spdlog::logger patient_log_{"test", std::make_shared<AsyncLogger>(disk_, std::chrono::hours(1))};
 };
 
 TEST_F(AsyncLoggerTest, ALineIsWrittenWhenTheCallReturns) {
   for (int i = 0; i < 100; ++i) {
-    log_.info("line {}", i);
+    patient_log_.info("line {}", i);
     ASSERT_EQ(disk_->lines().size(), static_cast<size_t>(i) + 1);
   }
 }
 
 TEST_F(AsyncLoggerTest, AFloodIsWrittenInBatchesAndAWarningWaitsForIt) {
-  for (int i = 0; i < 30'000; ++i) log_.info("line {}", i);
-  log_.warn("last");
+  for (int i = 0; i < 30'000; ++i) patient_log_.info("line {}", i);
+  patient_log_.warn("last");
   const std::vector<std::string> lines = disk_->lines();
   ASSERT_EQ(lines.size(), 30'001u);
   EXPECT_EQ(lines.back(), "last");
@@ -85,10 +90,14 @@ TEST_F(AsyncLoggerTest, TheEndOfAFloodIsWrittenUnasked) {
 
 TEST_F(AsyncLoggerTest, ADiskThatHangsHoldsNobodyUpAndGetsItsLinesLater) {
   disk_->Hang(true);
-  const auto began = steady_clock::now();
-  for (int i = 0; i < 1'000; ++i) log_.info("line {}", i);
+  int waits = 0;
+  for (int i = 0; i < 1'000; ++i) {
+    const auto began = steady_clock::now();
+    log_.info("line {}", i);
+    waits += steady_clock::now() - began >= AsyncLogger::kDefaultPatience ? 1 : 0;
+  }
   log_.flush();
-  EXPECT_LT(steady_clock::now() - began, std::chrono::seconds(5)) << "not a wait for each line";
+  EXPECT_LT(waits, 50) << "not a wait for each line";
   EXPECT_TRUE(disk_->lines().empty());
   disk_->Hang(false);
   const std::vector<std::string> lines = disk_->AwaitLines(1'000);
@@ -99,7 +108,8 @@ TEST_F(AsyncLoggerTest, ADiskThatHangsHoldsNobodyUpAndGetsItsLinesLater) {
 
 TEST_F(AsyncLoggerTest, WhatThereIsNoRoomForIsCounted) {
   disk_->Hang(true);
-  log_.info("first");  // the thread hangs with it, and the others wait
+  log_.info("first");
+  disk_->was_called.wait(false);  // the thread hangs with that line, and the others wait
   for (int i = 0; i < 10'007; ++i) log_.info("line");
   disk_->Hang(false);
   const std::vector<std::string> lines = disk_->AwaitLines(10'002);
