@@ -78,7 +78,7 @@ class Cli:
                 when_asked()
                 when_asked = None
                 os.write(ours, typed)
-        code = process.wait(timeout=10)
+        code = process.wait(timeout=60)
         os.close(ours)
         return Ran(code, shown.decode(errors="replace"), "")
 

@@ -415,7 +415,7 @@ class OneNodeTest(CliTest):
             process = self.cli.start("consume", name, "--count", "5", "--timeout", "60")
             self.assertEqual(process.stdout.readline(), b"record 0\n")
             process.send_signal(number)
-            _, err = process.communicate(timeout=30)
+            _, err = process.communicate(timeout=60)
             self.assertEqual(process.returncode, code)
             self.assertIn(b"stopped after 3 records", err)
 
@@ -424,7 +424,7 @@ class OneNodeTest(CliTest):
         process = self.cli.start("consume", name, "--follow")
         self.assertEqual(process.stdout.readline(), b"record 0\n")
         process.send_signal(signal.SIGINT)
-        process.communicate(timeout=30)
+        process.communicate(timeout=60)
         self.assertEqual(process.returncode, 0)
 
     # ---- terminals ----

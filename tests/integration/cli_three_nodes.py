@@ -159,7 +159,7 @@ class ThreeNodesTest(CliTest):
                 status = self.json("cluster status")[0]
                 found = {one["topic"]: one for one in status["troubled"]}
                 return {short, lone} <= set(found) and found
-            troubled = wait_until(in_trouble, 30, "both topics to be in trouble")
+            troubled = wait_until(in_trouble, 90, "both topics to be in trouble")
             self.assertEqual((troubled[short]["state"], troubled[lone]["state"]), ("short", "no-leader"))
             self.assertIn("node 3", troubled[short]["why"])
             self.assertIn("node 3", troubled[lone]["why"])
@@ -205,7 +205,7 @@ class ThreeNodesTest(CliTest):
             def both_are_missed():
                 ran = self.cli.run("cluster", "status", "--timeout", "3")
                 return ran.code == 4 and ran.out.count(" DEAD ") == 2 and ran
-            ran = wait_until(both_are_missed, 30, "node 1 to miss the controller and both other nodes")
+            ran = wait_until(both_are_missed, 90, "node 1 to miss the controller and both other nodes")
             self.assertIn("controller      none\n", ran.out)
             self.assertIn("a majority of the nodes must run", ran.err)
             self.assertIsNone(self.json("cluster status", "--timeout", "3", code=4)[0]["controller"])

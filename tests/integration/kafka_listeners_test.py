@@ -108,7 +108,8 @@ class ListenersTest(unittest.TestCase):
 
     def test_records_of_every_size_pass_through_tls_unchanged(self) -> None:
         sizes = [1, 100, 8_150, 8_192, 70_000, *[400_000] * 10]
-        lines = [random.randbytes(size).hex().encode() for size in sizes]
+        noise = random.Random(1)
+        lines = [noise.randbytes(size).hex().encode() for size in sizes]
         port = self.cluster.extra_port("OUTSIDE")
         self.kcat(port, self.alice, "-P", "-t", "events", data=b"\n".join(lines))
         # With a small window the node's writes are partial.

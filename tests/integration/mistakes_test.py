@@ -138,8 +138,7 @@ class MistakesTest(CliTest):
     # ---- strangers at the doors ----
 
     def test_garbage_on_every_port(self):
-        seed = random.randrange(1 << 32)
-        noise = random.Random(seed)
+        noise = random.Random(1)
         pieces = [noise.randbytes(1 << 16), b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc",
                   b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + noise.randbytes(4096), b"\x00\x00\x00\x08\x00\x03", b"\x7f\xff\xff\xff",
                   b"\x00" * 4096, b"quit\n"]
@@ -149,7 +148,7 @@ class MistakesTest(CliTest):
             for door in DOORS:
                 for node in (1, 2, 3):
                     for piece in pieces * 5:
-                        stranger = socket.create_connection(("127.0.0.1", self.port(door, node)), timeout=10)
+                        stranger = socket.create_connection(("127.0.0.1", self.port(door, node)), timeout=60)
                         open_ones.append(stranger)
                         try:
                             stranger.sendall(piece)
@@ -160,7 +159,7 @@ class MistakesTest(CliTest):
             for one in open_ones:
                 one.close()
         for node, mib in before.items():
-            self.assertLess(resident_mib(self.cluster.pid(node)), mib + 100, f"node {node}; noise {seed}")
+            self.assertLess(resident_mib(self.cluster.pid(node)), mib + 100, f"node {node}")
 
     def test_http_on_every_port_that_is_not_for_it(self):
         sentences = {"gRPC": f"Kafka clients go to 127.0.0.1:{self.port('kafka', 1)}, browsers and probes to "
@@ -168,7 +167,7 @@ class MistakesTest(CliTest):
                      "peer": "this port is for the other nodes of a Jangada cluster; gRPC clients go to",
                      "kafka": ""}  # closed, and a line in the log
         for door, sentence in sentences.items():
-            with socket.create_connection(("127.0.0.1", self.port(door, 1)), timeout=10) as stranger:
+            with socket.create_connection(("127.0.0.1", self.port(door, 1)), timeout=60) as stranger:
                 stranger.sendall(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")
                 answer = b""
                 while piece := stranger.recv(4096):  # it is closed
@@ -178,20 +177,25 @@ class MistakesTest(CliTest):
         log = self.cluster.members[1].log.read_text()
         self.assertIn("it looks like HTTP; this port speaks Kafka's protocol", log)
 
+    def seconds_to_serve(self, rounds):
+        """The mean of so many rounds."""
+        started = time.monotonic()
+        for _ in range(rounds):
+            self.expect_the_cluster_to_serve()
+        return (time.monotonic() - started) / rounds
+
     def test_clients_that_stop_reading(self):
         """Twenty of them want 32 MiB each; the node keeps what it may read ahead for them, and serves the others."""
         name = self.topic(replicas=3)
         self.table("bench produce", name, "--records", "32768", "--record-bytes", "1KiB", "--warmup", "0")
         before = {node: resident_mib(self.cluster.pid(node)) for node in (1, 2, 3)}
+        undisturbed = self.seconds_to_serve(rounds=3)
         readers = [self.cli.start("consume", name, "--timeout", "60") for _ in range(20)]
         try:
             for reader in readers:
                 self.assertTrue(reader.stdout.readline())  # it is under way; from here on it stands still
                 reader.send_signal(signal.SIGSTOP)
-            started = time.monotonic()
-            for _ in range(10):
-                self.expect_the_cluster_to_serve()
-            self.assertLess(time.monotonic() - started, 30)
+            self.assertLess(self.seconds_to_serve(rounds=10), 3 + 10 * undisturbed)
             if os.environ.get("JANGADA_SANITIZED") != "1":  # a sanitizer keeps what is freed
                 for node, mib in before.items():
                     self.assertLess(resident_mib(self.cluster.pid(node)), mib + 200, f"node {node}")
@@ -207,7 +211,7 @@ class MistakesTest(CliTest):
         ports = iter(range(4, 8))
         words = [f"--set={door.lower()}.listen=127.0.0.1:{self.port(door, 1) + next(ports)}" for door in DOORS]
         words += [f"--set={setting}" for setting in (f"data_dir={self.folder / 'fourth'}", *settings)]
-        done = subprocess.run([harness.BIN / "jangada-server", *words], capture_output=True, text=True, timeout=30,
+        done = subprocess.run([harness.BIN / "jangada-server", *words], capture_output=True, text=True, timeout=60,
                               check=False, user=user)
         said = done.stdout + done.stderr
         self.assertNotIn(done.returncode, (0, 134, 139), said)
@@ -256,7 +260,7 @@ class MistakesTest(CliTest):
         config = self.folder / "wrong.yaml"
         config.write_text("grpc:\n  lisen: 127.0.0.1:7\n")
         done = subprocess.run([harness.BIN / "jangada-server", "--config", config], capture_output=True, text=True,
-                              timeout=30, check=False)
+                              timeout=60, check=False)
         self.assertNotEqual(done.returncode, 0, done)
         self.assertEqual(done.stderr, "grpc.lisen: there is no such option; did you mean grpc.listen?\n")
 

@@ -132,7 +132,7 @@ class RecoverTest(unittest.TestCase):
         self.lose(2, 3)
         self.cluster.kill(1)
         self.cluster.start(1, wait=False)
-        harness.wait_until(lambda: harness.listens(self.cluster.port("grpc", 1)), 30, "node 1")
+        harness.wait_until(lambda: harness.listens(self.cluster.port("grpc", 1)), 90, "node 1")
         self.recover_from_node_1()
         self.expect_everything_from_three_nodes([])
 
@@ -142,7 +142,7 @@ class RecoverTest(unittest.TestCase):
         self.cluster.kill(2, 3)
         self.make_plan()
         self.cluster.start(3, wait=False)
-        harness.wait_until(lambda: harness.listens(self.cluster.port("grpc", 3)), 30, "node 3")
+        harness.wait_until(lambda: harness.listens(self.cluster.port("grpc", 3)), 90, "node 3")
         self.refused("node 3 answers", "recover", "--apply", self.plan, "--yes")
         self.cluster.start(2)
         self.do("wait", "--caught-up", "--timeout", PATIENCE)

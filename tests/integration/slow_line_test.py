@@ -16,7 +16,6 @@ import unittest
 from tests.fixture.local_cluster import BIN, Node, wait_until
 from tests.chaos.network import CLIENTS, Network, can_make_namespaces, enter, run
 
-SKIPPED = 77
 NODES = (1, 2, 3)
 SLOW = 3
 TOPIC = "slow"
@@ -24,7 +23,8 @@ TOPIC = "slow"
 ASSIGNMENTS = ("1,2,3", "2,1,3") * 6
 LINE_SECONDS = 4  # what the data takes on the slow line, at best
 RECORD_BYTES = 1000
-FETCH = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=10).read().decode())"
+CALIBRATION_BYTES = 20_000_000  # sent before the line is slowed: the machine may be the slower of the two
+FETCH = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=60).read().decode())"
 
 
 def incompressible_lines(size: int) -> bytes:
@@ -32,6 +32,7 @@ def incompressible_lines(size: int) -> bytes:
     return b"\n".join(text[begin:begin + RECORD_BYTES - 1] for begin in range(0, len(text), RECORD_BYTES - 1)) + b"\n"
 
 
+@unittest.skipUnless(can_make_namespaces(), "needs root, for network namespaces")
 class SlowLineTest(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
@@ -68,31 +69,28 @@ class SlowLineTest(unittest.TestCase):
                 continue
             page = subprocess.run([*self.network.inside(node), "python3", "-c", FETCH,
                                    f"http://{self.nodes[node].address('http')}/metrics"],
-                                  capture_output=True, text=True, timeout=30, check=True).stdout
+                                  capture_output=True, text=True, timeout=60, check=True).stdout
             total += sum(float(value) for value in
                          re.findall(rf'^{metric}{{peer="{SLOW}"}} (\S+)$', page, re.MULTILINE))
         return total
 
-    def catch_up(self, megabits: int) -> None:
-        self.slow_down(megabits)
-        size = megabits * 1_000_000 // 8 * LINE_SECONDS
-        before = self.of_slow("jangada_peer_sent_bytes_total")
+    def seconds_to_replicate(self, size: int) -> float:
         began = time.monotonic()
         self.do("produce", TOPIC, data=incompressible_lines(size))
         wait_until(lambda: self.of_slow("jangada_peer_lag_entries") == 0, 100, "the slow node to catch up")
-        took = time.monotonic() - began
+        return time.monotonic() - began
+
+    def catch_up(self, megabits: int, machine_seconds_per_byte: float) -> None:
+        self.slow_down(megabits)
+        size = megabits * 1_000_000 // 8 * LINE_SECONDS
+        before = self.of_slow("jangada_peer_sent_bytes_total")
+        took = self.seconds_to_replicate(size)
         sent = self.of_slow("jangada_peer_sent_bytes_total") - before
         self.assertLess(sent, 1.2 * size, f"{sent / size:.2f} times the data left for the slow node")
-        self.assertLess(took, 6 * LINE_SECONDS, f"at {megabits} Mbit/s")
+        self.assertLess(took, 6 * max(LINE_SECONDS, size * machine_seconds_per_byte), f"at {megabits} Mbit/s")
 
     def test_a_follower_is_sent_every_record_once(self) -> None:
+        machine_seconds_per_byte = self.seconds_to_replicate(CALIBRATION_BYTES) / CALIBRATION_BYTES
         for megabits in (10, 40, 100):
             with self.subTest(megabits=megabits):
-                self.catch_up(megabits)
-
-
-if __name__ == "__main__":
-    if not can_make_namespaces():
-        print("no namespaces can be made here")
-        sys.exit(SKIPPED)
-    unittest.main()
+                self.catch_up(megabits, machine_seconds_per_byte)

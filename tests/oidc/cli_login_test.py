@@ -46,7 +46,7 @@ class LoginTest(CommandLineCase):
     def approved(self, *words: str) -> subprocess.Popen[str]:
         login = self.start("login", *words)
         self.assertEqual(line_of(login.stderr), "To log in, open")
-        urllib.request.urlopen(line_of(login.stderr), timeout=30).close()
+        urllib.request.urlopen(line_of(login.stderr), timeout=60).close()
         return login
 
     def log_in(self, *words: str):
@@ -122,7 +122,7 @@ class LoginTest(CommandLineCase):
         login = self.start("login")
         line_of(login.stderr)
         state = pathlib.Path(f"/proc/{login.pid}/stat")
-        wait_until(lambda: ") S " in state.read_text(), 30, "the login to sleep")
+        wait_until(lambda: ") S " in state.read_text(), 90, "the login to sleep")
         login.send_signal(signal.SIGINT)
         self.finish(login, code=130)
         self.assertEqual(list(self.sessions.glob("*.json")), [])

@@ -101,7 +101,7 @@ class RecipesTest(CommandLineCase):
     def log_in(self, *options: object, code: int = 0) -> str:
         login = self.start("login", "--timeout", "1m", *options)
         self.assertEqual(line_of(login.stderr), "To log in, open")
-        urllib.request.urlopen(line_of(login.stderr), timeout=30).close()
+        urllib.request.urlopen(line_of(login.stderr), timeout=60).close()
         return "".join(self.finish(login, code))
 
     def expire_token(self) -> None:

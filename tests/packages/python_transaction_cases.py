@@ -207,10 +207,12 @@ class TransactionTest(ClusterCase):
                 Message(json.dumps({"id": number, "cents": 100}), key=str(number % 10))
                 for number in itertools.islice(numbers, 20)])
 
+        chance = random.Random(1)
+
         def freezes_in_a_transaction() -> bool:
             """One that has written to the ledger; else the worker goes on."""
             pay()
-            time.sleep(random.uniform(0, 0.01))
+            time.sleep(chance.uniform(0, 0.01))
             workers["a"].send_signal(signal.SIGSTOP)
             state = transactions.Describe(transaction_pb2.DescribeTransactionRequest(transactional_id="booking-a"),
                                           timeout=WAIT)

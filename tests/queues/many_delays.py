@@ -32,7 +32,8 @@ def produce(cluster, ordinary, delayed):
     first_ms = round(1000 * (time.time() + 5 + ordinary / EXPECTED_RATE))
     total = 1 + ordinary + delayed
     offsets = range(1, total, total // delayed)[:delayed]
-    dates = dict(zip(offsets, random.sample(range(first_ms, first_ms + delayed), delayed), strict=True))
+    chance = random.Random(1)
+    dates = dict(zip(offsets, chance.sample(range(first_ms, first_ms + delayed), delayed), strict=True))
     producer = confluent_kafka.Producer({"bootstrap.servers": cluster.addresses("kafka"), "enable.idempotence": True,
                                          "queue.buffering.max.messages": total, "log_level": 0})
     for offset in range(total):
@@ -93,12 +94,12 @@ def work(client, dates, total, killer):
                     return list(late.values())
 
 
-def main():
+def main(arguments):
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ordinary", type=int, default=10_000)
     parser.add_argument("--delayed", type=int, default=2_500)
     parser.add_argument("--kills", type=int, default=1)
-    options = parser.parse_args()
+    options = parser.parse_args(arguments)
     total = 1 + options.ordinary + options.delayed
     with Cluster(settings=["groups.partitions=1"]) as cluster, jangada.Client(cluster.addresses()) as client:
         cluster.run("wait", "--ready", "--timeout", str(PATIENCE), timeout=PATIENCE + 5)
@@ -123,5 +124,9 @@ def main():
               f"the largest node had {most_mib} MiB")
 
 
+def test_no_job_is_early_or_lost():
+    main([])
+
+
 if __name__ == "__main__":
-    main()
+    main(sys.argv[1:])

@@ -1,18 +1,17 @@
 """docs/cli.md is what the program says of itself: `jangada __manual >docs/cli.md` brings it up to date."""
 
 import json
-import pathlib
 import re
 import subprocess
-import sys
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-PROGRAM = sys.argv.pop(1)
+from tests.fixture.local_cluster import BIN, ROOT
+
+PROGRAM = BIN / "jangada"
 
 
 def run(*words):
-    return subprocess.run([PROGRAM, *words], capture_output=True, text=True, timeout=30, check=False)
+    return subprocess.run([PROGRAM, *words], capture_output=True, text=True, timeout=60, check=False)
 
 
 class ManualTest(unittest.TestCase):

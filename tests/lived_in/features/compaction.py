@@ -18,6 +18,7 @@ class Compaction(Feature):
         self.cluster.create_topic(PRICES, PARTITIONS, "cleanup.policy=compact", "segment.ms=1000",
                                   "max.compaction.lag.ms=3000", "delete.retention.ms=10000")
         self.cluster.fill(PRICES, KEYS)  # these keys are never written again
+        self._chances = {api: random.Random(api) for api in PRODUCERS}
         with contextlib.closing(self.cluster.producer("kafka", "shop.first-prices")) as producer:
             for _ in range(10 * KEYS):
                 self._change("kafka", producer)
@@ -27,10 +28,10 @@ class Compaction(Feature):
         for api in PRODUCERS:
             self.cluster.keep_producing(api, f"shop.prices-{api}", functools.partial(self._change, api))
 
-    @staticmethod
-    def _change(api: str, producer: Producer) -> None:
-        value = None if random.random() < 0.25 else b"%d cents" % random.randrange(10_000)
-        producer.send(PRICES, random.randrange(PARTITIONS), f"{api}-{random.randrange(KEYS)}".encode(), value)
+    def _change(self, api: str, producer: Producer) -> None:
+        chance = self._chances[api]
+        value = None if chance.random() < 0.25 else b"%d cents" % chance.randrange(10_000)
+        producer.send(PRICES, chance.randrange(PARTITIONS), f"{api}-{chance.randrange(KEYS)}".encode(), value)
 
     def check(self, stored: list[Record]) -> None:
         old = [(record.partition, record.key) for record in stored

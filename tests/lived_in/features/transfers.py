@@ -15,6 +15,7 @@ PARTITIONS = 2
 
 class Transfers(Feature):
     def build(self) -> None:
+        self._chance = random.Random(1)
         for topic in (DEBITS, CREDITS):
             self.cluster.create_topic(topic, PARTITIONS)
         for api in PRODUCERS:
@@ -24,7 +25,7 @@ class Transfers(Feature):
     def _step(self, numbers: Iterator[int], producer: Producer) -> None:
         self._write(producer, next(numbers))
         # After an abort without a flush librdkafka uses sequence numbers again, which earlier releases misjudge.
-        if self.cluster.first_level < REUSED_SEQUENCES_LEVEL or random.random() < 0.5:
+        if self.cluster.first_level < REUSED_SEQUENCES_LEVEL or self._chance.random() < 0.5:
             producer.flush()
         producer.abort()
         while True:
@@ -32,8 +33,7 @@ class Transfers(Feature):
             if producer.commit():
                 return
 
-    @staticmethod
-    def _write(producer: Producer, number: int) -> None:
+    def _write(self, producer: Producer, number: int) -> None:
         producer.begin()
         for topic in (DEBITS, CREDITS):
-            producer.send(topic, random.randrange(PARTITIONS), None, b"transfer %d" % number)
+            producer.send(topic, self._chance.randrange(PARTITIONS), None, b"transfer %d" % number)

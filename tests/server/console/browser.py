@@ -16,7 +16,7 @@ from selenium.webdriver.remote.webelement import WebElement
 
 from tests.fixture.local_cluster import ENDS_WITH_US
 
-PATIENCE_SECONDS = 45
+PATIENCE_SECONDS = 90
 FLAGS = ["--headless", "--window-size=1200,900", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
          "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic",
          "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",

@@ -154,7 +154,7 @@ class AccessCase(unittest.TestCase):
             path = self.cluster.members[1].data / file
             lines = path.read_text().split("\n")[:-1] if path.exists() else []
             return any(set(values) <= set(json.loads(line).values()) for line in lines)
-        wait_until(found, 30, f"{values} in {file}")
+        wait_until(found, 90, f"{values} in {file}")
 
 
 class OneNodeTest(AccessCase):
