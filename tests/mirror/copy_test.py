@@ -1,7 +1,10 @@
 """What a mirror copies, and where it stops."""
 
+import contextlib
 import json
 import shutil
+import socket
+import socketserver
 import struct
 import threading
 import unittest
@@ -14,7 +17,7 @@ from jangada.v1 import common_pb2, log_pb2, log_pb2_grpc
 from tests.fixture.backups import BucketCluster, await_upload
 from tests.fixture.s3_stand_in import StandIn
 from tests.mirror.mirror_case import SETTINGS, MirrorCase, causes, eventually, kafka_settings
-from tests.mirror.mirroring import PATIENCE, Mirror
+from tests.mirror.mirroring import PATIENCE, Mirror, write_properties
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
@@ -26,6 +29,32 @@ def stored_batches(cluster, topic):
             topic=topic, format=common_pb2.RECORD_FORMAT_BATCHES, isolation=common_pb2.ISOLATION_READ_COMMITTED),
             timeout=PATIENCE)
     return [(struct.unpack_from(">h", batch, 21)[0] & 7, batch[61:]) for batch in fetched.batches]
+
+
+def read_frame(stream):
+    """A request or a response of Kafka's protocol, with its size. Empty once the connection is closed."""
+    size = stream.read(4)
+    return size + stream.read(int.from_bytes(size))
+
+
+@contextlib.contextmanager
+def rewriting_proxy(address, old, new):
+    """The address of a proxy for a Kafka listener. In responses it replaces `old` by `new`, of the same length."""
+    class Relay(socketserver.StreamRequestHandler):
+        def handle(self):
+            with (contextlib.suppress(ConnectionError),
+                  socket.create_connection(tuple(address.rsplit(":", 1)), PATIENCE) as node,
+                  node.makefile("rb") as responses):
+                while request := read_frame(self.rfile):
+                    node.sendall(request)
+                    self.wfile.write(read_frame(responses).replace(old, new))
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            yield f"127.0.0.1:{server.server_address[1]}"
+        finally:
+            server.shutdown()
 
 
 class CopyTest(MirrorCase):
@@ -111,6 +140,23 @@ class CopyTest(MirrorCase):
             def settings():
                 return json.loads(self.target.run("topic", "describe", self.name, "-o", "json"))["configs"]
             eventually(lambda: settings() == {"retention.bytes": "1000000"}, "the settings")
+
+    def test_defaults_that_differ_from_ours_are_copied_and_outlast_the_promotion(self):
+        """The source answers like a Kafka with log.retention.hours=240 and log.roll.hours=240."""
+        week_ms, ten_days_ms = "604800000", "864000000"
+        expected = {"retention.ms": ten_days_ms, "segment.ms": ten_days_ms}
+
+        def settings():
+            return json.loads(self.target.run("topic", "describe", self.name, "-o", "json"))["configs"]
+        self.there.create_topic(self.name)
+        self.fill(3)
+        with rewriting_proxy(self.source.addresses("kafka"), week_ms.encode(), ten_days_ms.encode()) as proxy:
+            properties = write_properties(self.source.folder / "proxy.properties", proxy)
+            with Mirror(self.target, properties, self.name) as mirror:
+                mirror.await_ends(self.ends())
+                self.assertEqual(settings(), expected)
+                mirror.promote()
+        self.assertEqual(settings(), expected)
 
     def test_a_mirror_refuses_every_other_change(self):
         self.there.create_topic(self.name)

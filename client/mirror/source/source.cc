@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/cluster/topic_config.h"
 #include "server/kafka/protocol/messages/02_list_offsets.h"
 #include "server/kafka/protocol/messages/03_metadata.h"
-#include "server/kafka/protocol/messages/32_describe_configs.h"
 
 namespace jangada::client::mirror {
 namespace {
@@ -48,7 +48,27 @@ auto& LastTopic(auto& topics, const std::string& name) {
   return topics.back();
 }
 
+/// False for a setting that does not exist here.
+bool DiffersFromOurDefault(const std::string& name, const std::string& value) {
+  static const std::vector<server::TopicConfigRow> kDefaults = server::DescribeTopicConfig({});
+  const auto ours = std::ranges::find(kDefaults, name, &server::TopicConfigRow::name);
+  return ours != kDefaults.end() && ours->default_value != value;
+}
+
 }  // namespace
+
+Settings SettingsToCopy(const std::vector<kafka::DescribeConfigsResponse::Config>& configs) {
+  Settings settings;
+  for (const auto& config : configs) {
+    if (!config.value) continue;
+    // The origin alone cannot decide: Kafka calls retention.ms a default even where the broker sets
+    // log.retention.hours, and its defaults change between versions.
+    const bool is_set = config.source != kafka::ConfigSource::kDefault;
+    if (is_set || DiffersFromOurDefault(config.name, *config.value))
+      settings[config.name] = *config.value;
+  }
+  return settings;
+}
 
 Result<SourceCluster> Source::Describe(const NamePattern& topics) {
   std::vector<HostPort> addresses = options_.bootstrap;
@@ -108,12 +128,7 @@ Result<std::map<std::string, Result<Settings>>> Source::SettingsOf(
             Error{error.code, "its settings cannot be read (DescribeConfigs): " + error.message});
         continue;
       }
-      Settings settings;
-      for (const auto& config : result.configs) {
-        if (config.value && config.source != kafka::ConfigSource::kDefault)
-          settings[config.name] = *config.value;
-      }
-      all.emplace(result.resource_name, std::move(settings));
+      all.emplace(result.resource_name, SettingsToCopy(result.configs));
     }
   }
   for (const std::string& topic : topics) all.emplace(topic, NotAnswered());

@@ -13,6 +13,7 @@
 #include "client/mirror/source/committed.h"
 #include "client/mirror/source/connection.h"
 #include "jangada/cluster.h"
+#include "server/kafka/protocol/messages/32_describe_configs.h"
 
 namespace jangada::client::mirror {
 
@@ -65,7 +66,7 @@ class Source {
   /// The one that has answered Describe. REQUIRES: that has succeeded.
   SourceConnection& AnyBroker() { return *any_; }
 
-  /// What is set on each topic or on its brokers.
+  /// The SettingsToCopy of each topic.
   Result<std::map<std::string, Result<Settings>>> SettingsOf(
       const std::vector<std::string>& topics);
   /// One answer for each place, from its leader.
@@ -82,6 +83,10 @@ class Source {
   std::unique_ptr<SourceConnection> any_;
   size_t turn_ = 0;  // of the addresses that Describe tries
 };
+
+/// What a copy must set to behave like a topic with these `configs`: all that is set on the topic
+/// or on its brokers, and the source's defaults that differ from ours.
+Settings SettingsToCopy(const std::vector<kafka::DescribeConfigsResponse::Config>& configs);
 
 /// All partitions of the cluster's topics.
 std::vector<SourcePlace> PlacesOf(const SourceCluster& cluster);

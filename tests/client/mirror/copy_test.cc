@@ -1,5 +1,5 @@
 // What the mirroring process decides: which batches are committed, where a source has diverged, and
-// which offsets of a group are written.
+// which settings of a topic and offsets of a group are written.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -9,6 +9,7 @@
 #include "base/coding.h"
 #include "client/mirror/partition_copy.h"
 #include "client/mirror/position_writer.h"
+#include "client/mirror/source/source.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/marker.h"
 #include "storage/record_batch/record_batch.h"
@@ -136,6 +137,34 @@ TEST(PositionWriter, LowersOnlyWhatAMirrorHasWrittenAndKeepsIdleGroupsAlive) {
   Positions of_another_process = PositionAt(50);
   of_another_process.begin()->second.is_mirrored = true;
   EXPECT_EQ(writer.Plan(PositionAt(10), of_another_process, false), PositionAt(10));
+}
+
+Settings CopiedOf(const Settings& described, kafka::ConfigSource origin) {
+  std::vector<kafka::DescribeConfigsResponse::Config> configs;
+  for (const auto& [name, value] : described)
+    configs.push_back({.name = name, .value = value, .source = origin});
+  return SettingsToCopy(configs);
+}
+
+TEST(SettingsToCopy, IncludeTheDefaultsOfTheSourceThatDifferFromOurs) {
+  const Settings differing = {
+      {"retention.ms", "7776000000"},                             // log.retention.hours=2160
+      {"segment.ms", "3600000"},                                  // log.roll.hours=1
+      {"message.timestamp.after.max.ms", "9223372036854775807"},  // before Kafka 4
+  };
+  EXPECT_EQ(CopiedOf(differing, kafka::ConfigSource::kDefault), differing);
+}
+
+TEST(SettingsToCopy, IncludeOurDefaultsAndUnknownKeysOnlyWhereTheyAreSet) {
+  const Settings settings = {{"retention.ms", "604800000"}, {"vendor.option", "true"}};
+  EXPECT_EQ(CopiedOf(settings, kafka::ConfigSource::kDefault), Settings());
+  EXPECT_EQ(CopiedOf(settings, kafka::ConfigSource::kTopic), settings);
+  EXPECT_EQ(CopiedOf(settings, kafka::ConfigSource::kStaticBroker), settings);
+}
+
+TEST(SettingsToCopy, LeaveOutAValueThatTheSourceHides) {
+  EXPECT_EQ(SettingsToCopy({{.name = "retention.ms", .source = kafka::ConfigSource::kTopic}}),
+            Settings());
 }
 
 }  // namespace
