@@ -21,7 +21,7 @@ x-options: &options
   JANGADA_SET_OBJECT_STORAGE_CREDENTIALS_FILE: ${JANGADA_BUCKET_URL:+/run/secrets/bucket-credentials}
 
 x-node: &node
-  image: ${JANGADA_IMAGE:-localhost/jangada:0.4.0}
+  image: ${JANGADA_IMAGE:-localhost/jangada:0.5.0}
   restart: unless-stopped
   stop_grace_period: 60s
   cap_drop: [ALL]
