@@ -1,15 +1,19 @@
-"""The data of 2c728e0, the first release with queues and a bucket: its folders open, and its bucket alone restores.
+"""The data of the releases that have a bucket: their folders open, and each bucket alone restores.
 
-`released/2c728e0` has the folders of three nodes at feature level 13, and their bucket in format 1. They hold the same
-kinds of data as 756f17e's (upgrade_test.py), a queue with accepted, dead, delayed and waiting records, and a topic
-whose records only the bucket holds. `fingerprint.txt` has the lines that `fingerprint` computes.
+`released/COMMIT` has the folders of three nodes, their bucket, and in `fingerprint.txt` the lines that `fingerprint`
+computes.
+
+2c728e0  Feature level 13, objects of format 1. The same kinds of data as 756f17e's (upgrade_test.py), a queue with
+         accepted, dead, delayed and waiting records, and a topic whose records only the bucket holds.
+a23fb6e  Feature level 15, tails with stamps. Also a mirror with a group's copied offset, and a promoted topic.
 
 These tests do not depend on the date. No topic has a retention by age, and the nodes run with AGELESS. The queue's
 delayed record comes due one day, so only the sum of its unfinished records is compared. Sweeps delete more of the
-bucket as it ages, so both tests compare once more after an erasure, which deletes all that any sweep could.
+bucket as it ages, so the tests compare once more after an erasure, which deletes all that any sweep could.
 """
 
 import lzma
+import pathlib
 import subprocess
 import unittest
 
@@ -19,18 +23,18 @@ from tests.fixture.s3_stand_in import StandIn
 from tests.integration.cli_harness import Cli
 from tests.integration.upgrade_test import AGELESS, DATA, PATIENCE, FingerprintTest, digest
 
-RELEASE = DATA / "2c728e0"
-RELEASE_LEVEL = 13
 PREFIX = "logs"
 SETTINGS = [*AGELESS, "object_storage.interval_ms=200"]
 
 
 class ReleasedBucketTest(FingerprintTest):
     cluster: BucketCluster
+    data: pathlib.Path
+    level: int
 
     def setUp(self) -> None:
         super().setUp()
-        self.expected = (RELEASE / "fingerprint.txt").read_text().splitlines()
+        self.expected = (self.data / "fingerprint.txt").read_text().splitlines()
         self.bucket = self.enterContext(StandIn())
         self.unpack("bucket")
         for path in (self.folder / PREFIX).rglob("*"):
@@ -39,7 +43,7 @@ class ReleasedBucketTest(FingerprintTest):
 
     def unpack(self, name: str) -> None:
         subprocess.run(["tar", "--extract", "--no-same-owner"], cwd=self.folder, timeout=60, check=True,
-                       input=lzma.decompress((RELEASE / f"{name}.tar.xz").read_bytes()))
+                       input=lzma.decompress((self.data / f"{name}.tar.xz").read_bytes()))
 
     def start(self, nodes: int) -> None:
         self.cluster = BucketCluster(self.bucket.for_nodes(PREFIX), nodes, SETTINGS, self.folder)
@@ -72,25 +76,69 @@ class ReleasedBucketTest(FingerprintTest):
         self.assertEqual(self.fingerprint(), self.expected)
         self.assertEqual(self.cluster.json("bucket", "verify")["faults"], [])
 
-    def test_the_folders_open_and_continue_their_backup(self) -> None:
+    def check_folders(self) -> None:
         self.unpack("cluster")
         self.start(nodes=3)
-        self.assertEqual(feature_level(self.cluster), RELEASE_LEVEL)
+        self.assertEqual(feature_level(self.cluster), self.level)
         self.assertEqual(self.fingerprint(), self.expected)
-        if RELEASE_LEVEL < NEWEST_LEVEL:
-            self.wait_for_upgrade(RELEASE_LEVEL)
+        if self.level < NEWEST_LEVEL:
+            self.wait_for_upgrade(self.level)
             self.do("cluster", "finalize-upgrade")
         self.do("transaction", "abort", "left-open", "--yes")  # an erasure waits for it
         self.check_after_an_erasure_and_a_crash()
 
-    def test_the_bucket_alone_restores(self) -> None:
+    def check_restore(self) -> list[str]:
+        """Returns the plan's warnings about torn transactions."""
         self.start(nodes=1)
         plan = self.cluster.plan()
         self.assertEqual([one for topic in plan["topics"] for one in topic["partitions"] if one["missing"]], [])
-        self.assertRegex(" ".join(plan["tears"]), "earlier release.*may be torn")
         self.assertFalse(self.cluster.apply()["rehearsal"])
         self.assertEqual(self.fingerprint(), self.expected)
         self.check_after_an_erasure_and_a_crash()
+        return list(plan["tears"])
+
+
+class Level13DataTest(ReleasedBucketTest):
+    data = DATA / "2c728e0"
+    level = 13
+
+    def test_the_folders_open_and_continue_their_backup(self) -> None:
+        self.check_folders()
+
+    def test_the_bucket_alone_restores(self) -> None:
+        tears = self.check_restore()
+        self.assertRegex(" ".join(tears), "earlier release.*may be torn")
+
+
+class Level15DataTest(ReleasedBucketTest):
+    data = DATA / "a23fb6e"
+    level = 15
+
+    def fingerprint(self) -> list[str]:
+        produced = self.cluster.attempt("produce", "standby", "--value", "refused")
+        is_refused = produced.returncode != 0 and "is a mirror" in produced.stderr
+        return [*super().fingerprint(),
+                *(f"{topic} {digest(self.sorted_records(topic))}" for topic in ("moved", "standby")),
+                f"copied {self.offsets('copied')}",
+                "standby refuses producers" if is_refused else f"standby answers {produced}"]
+
+    def check_promoted_topics_take_records(self) -> None:
+        """The release has promoted `moved`, and today's program promotes `standby`."""
+        self.cluster.do("mirror", "promote", "--topics", "standby", "--source-lost")
+        for topic in ("moved", "standby"):
+            before = self.cluster.do("consume", topic, "--partition", 0)
+            self.cluster.do("produce", topic, "--partition", 0, "--key", "new", "--value", "new")
+            self.assertEqual(self.cluster.do("consume", topic, "--partition", 0), before + "new\n")
+
+    def test_the_folders_open_and_continue_their_backup(self) -> None:
+        self.check_folders()
+        self.check_promoted_topics_take_records()
+
+    def test_the_bucket_alone_restores(self) -> None:
+        tears = self.check_restore()
+        # The topic `gone` is in the trash, which expires by the date.
+        self.assertEqual([one for one in tears if "the partitions gone/0 may be torn" not in one], [])
+        self.check_promoted_topics_take_records()
 
 
 if __name__ == "__main__":
