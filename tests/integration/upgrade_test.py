@@ -11,6 +11,7 @@ released node and a new one replicate over TLS. Transactions are refused until a
 756f17e  Store format 5, feature level 10, committed, aborted and open transactions, a compacted topic with tombstones,
          groups of both protocols, and a quota. `fingerprint.txt` as above.
 2c728e0  See released_bucket_test.py.
+a23fb6e  See released_bucket_test.py.
 
 These tests do not depend on the date. No topic of the folders has a retention by age, and the nodes run with AGELESS. The
 topics in the trash expire whatever the settings, so no test looks at them.
@@ -380,6 +381,9 @@ class RollingUpgradeTest(UpgradeTest):
             self.change(node, self.new)
             if level_rises and node < 3:
                 self.refused_upgrade("node 3 still runs an older program")
+            if not level_rises:  # finalizing changes nothing then, and the way back stays open
+                self.assertNotIn("upgrade", self.json("cluster", "status"))
+                self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": self.old_level})
             self.change_something(f"up-{node}")
             if self.old_level < TRANSACTIONS_LEVEL:
                 self.check_transactions_are_refused("load")
