@@ -2,6 +2,8 @@
 # Measures Jangada on this machine; each prints its figures and the commit that they belong to.
 #
 #   scripts/measure.sh failover [--kills N]        kill -9 of a leader to the partition's next acknowledgement
+#   scripts/measure.sh start [--rounds N]          the start of a node to its first acknowledgement, when it is new and
+#                                                  with 1,000 partitions; exits with 1 if that takes over 1 s or 10 s
 #   scripts/measure.sh steadiness [--against FOLDER]  changes of leader under full load; how fast a silent or killed
 #                                                  leader is replaced; beside the programs of another release
 #   scripts/measure.sh rolling [--from FOLDER]     each partition's longest pause in a rolling restart under full load,
@@ -28,7 +30,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | steadiness | rolling | partitions | throughput | compaction | tls | bucket | page-cache | mirror | burden) ;;
+  failover | start | steadiness | rolling) ;;
+  partitions | throughput | compaction | tls | bucket | page-cache | mirror | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
