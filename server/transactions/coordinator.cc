@@ -23,6 +23,10 @@ bool CommitsNothing(const EndTransaction& request, const KeptId* kept) {
          kept->producer == request.producer && !kept->ongoing;
 }
 
+std::optional<ProducerIdentity> HolderOf(const KeptId* kept) {
+  return kept == nullptr ? std::nullopt : std::optional(kept->producer);
+}
+
 }  // namespace
 
 // ---- the state machine ----
@@ -161,15 +165,22 @@ Subject Coordinator::SubjectOf(std::string transactional_id) const {
 
 template <class Raising>
 void Coordinator::ProposeRaising(Raising command, Judged done) {
-  const KeptId* kept = table_.Find(command.subject.transactional_id);
-  const bool needs_id = kept == nullptr ? std::is_base_of_v<InitCommand, Raising>
-                                        : kept->producer.epoch >= kLastEpoch;
+  constexpr bool kIsInit = std::is_base_of_v<InitCommand, Raising>;
+  const auto holder = HolderOf(table_.Find(command.subject.transactional_id));
+  const bool needs_id = holder ? holder->epoch >= kLastEpoch : kIsInit;
   if (!needs_id) return Propose(std::move(command), std::move(done));
   options_.host->AllotProducerId(
-      options_.replica.group, [this, lifetime = lifetime_.watch(), command = std::move(command),
-                               done = std::move(done)](const Result<int64_t>& allotted) mutable {
+      options_.replica.group,
+      [this, lifetime = lifetime_.watch(), holder, command = std::move(command),
+       done = std::move(done)](const Result<int64_t>& allotted) mutable {
         if (lifetime.has_ended() || !allotted.ok()) {
           return done(Error{ErrorCode::kUnavailable, "no producer id can be had now; try again"});
+        }
+        // The client may have given up this request, and got its identity from another leader.
+        // The table refuses other late commands, but a late Init would fence that producer.
+        if (kIsInit && HolderOf(table_.Find(command.subject.transactional_id)) != holder) {
+          return done(Error{ErrorCode::kUnavailable,
+                            "the transactional id changed while the request waited; try again"});
         }
         command.subject.spare_producer_id = *allotted;
         Propose(std::move(command), std::move(done));

@@ -188,6 +188,26 @@ TEST(Transactions, ACommandOfAnEarlierTermMayCompleteMarkersThatAreUnderWayAgain
   }
 }
 
+TEST(Transactions, AnInitThatWaitedForAProducerIdDoesNotFenceItsOwnRetry) {
+  for (const bool is_new : {true, false}) {
+    Cluster cluster;
+    if (!is_new) WithLastEpoch(cluster, /*v2=*/true);
+    cluster.HoldProducerIds(true);
+    const auto abandoned = Cluster::Begin<Result<ProducerIdentity>>(
+        [&](auto done) { cluster.coordinator().Init({"x", 60'000}, std::move(done)); });
+    cluster.MoveLeader(Cluster::kCoordinator, 2);
+    Producer producer = cluster.Init("x");
+    ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
+    cluster.MoveLeader(Cluster::kCoordinator, 1);
+
+    cluster.HoldProducerIds(false);
+    EXPECT_EQ(CodeOf(cluster.Await(abandoned)), ErrorCode::kUnavailable);
+    EXPECT_EQ(CodeOf(cluster.End(producer, true)), std::nullopt);
+    cluster.RunFor(kSecondUs);
+    EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"a"});
+  }
+}
+
 TEST(Transactions, ADeletedTopicBlocksNoIdAndGetsItsMarkerWhenItComesBack) {
   for (const bool v2 : {true, false}) {
     Cluster cluster({.id_retention_ms = 30'000});

@@ -31,7 +31,9 @@ struct TransactionsCluster::Node final : Transport, ReplicaObserver, Coordinator
     Callback<> arrive = [next = cluster.next_producer_id_++, done = std::move(done)]() mutable {
       done(next);
     };
-    if (cluster.holds_producer_ids_) return cluster.held_producer_ids_.push_back(std::move(arrive));
+    if (cluster.holds_producer_ids_ && this == &cluster.node(1)) {
+      return cluster.held_producer_ids_.push_back(std::move(arrive));
+    }
     cluster.Carry(*this, std::move(arrive));
   }
 
@@ -203,7 +205,7 @@ void TransactionsCluster::HoldProducerIds(bool hold) {
   holds_producer_ids_ = hold;
   if (hold) return;
   for (Callback<>& arrive : std::exchange(held_producer_ids_, {})) {
-    Carry(node(LeaderOf(kCoordinator)), std::move(arrive));
+    Carry(node(1), std::move(arrive));
   }
 }
 

@@ -72,7 +72,7 @@ class TransactionsCluster {
   void HoldMarkers(bool hold) { holds_markers_ = hold; }
   void HoldAnswers(bool hold) { holds_answers_ = hold; }
   void Release();
-  /// While it is set, new producer ids stay on their way.
+  /// While it is set, new producer ids for node 1 stay on their way.
   void HoldProducerIds(bool hold);
   /// No marker reaches the participant; nullopt: all are reached.
   void CutOff(std::optional<GroupId> participant) { cut_off_ = participant; }
