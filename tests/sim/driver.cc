@@ -25,7 +25,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr double kHangSeconds = 120;  // of processor time: the machine may have others to serve
+constexpr double kHangSeconds = 900;  // of processor time, and enough under a sanitizer
 constexpr uint64_t kRunTwiceEvery = 100;
 
 double SecondsSince(Clock::time_point then) {
