@@ -7,12 +7,12 @@ jangada_library(jangada_thread_executor SOURCES thread_executor.cc PUBLIC jangad
 
 # Certificates and keys.
 find_package(OpenSSL 3 REQUIRED GLOBAL)
-jangada_library(jangada_x509 SOURCES x509.cc PUBLIC jangada_base OpenSSL::Crypto)
+jangada_library(jangada_x509 COLD SOURCES x509.cc PUBLIC jangada_base OpenSSL::Crypto)
 
 # Requests to an identity provider.
 find_package(CURL 7.87 REQUIRED GLOBAL)
 find_package(nlohmann_json REQUIRED GLOBAL)
-jangada_library(jangada_oauth SOURCES http_client.cc oauth.cc PUBLIC jangada_base PRIVATE CURL::libcurl nlohmann_json::nlohmann_json)
+jangada_library(jangada_oauth COLD SOURCES http_client.cc oauth.cc PUBLIC jangada_base PRIVATE CURL::libcurl nlohmann_json::nlohmann_json)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only

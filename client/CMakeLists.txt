@@ -1,11 +1,14 @@
 # What speaks gRPC or Protobuf is compiled by itself, with its heavy headers ready.
 add_library(jangada_client_grpc OBJECT
-  admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/queues.cc
-  admin/quotas.cc admin/recovery.cc admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
+  admin/groups.cc admin/topics.cc
   consumer/group_member.cc consumer/join_stream.cc producer/conditional_writer.cc queues/receive_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc
   rpc/fork_guard.cc transactions/transaction_wire.cc wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc
   wire/wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
+add_library(jangada_client_admin OBJECT
+  admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/maintenance.cc admin/queues.cc admin/quotas.cc
+  admin/recovery.cc admin/security.cc admin/transactions.cc admin/trash.cc)
+target_link_libraries(jangada_client_admin PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
 jangada_library(jangada_client
@@ -19,7 +22,7 @@ jangada_library(jangada_client
     routing/metadata.cc routing/node_ring.cc rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
     tokens/denial_watch.cc tokens/token_fetcher.cc tokens/token_keeper.cc tokens/token_lifetime.cc tokens/token_options.cc
     tokens/token_source.cc transactions/open_transaction.cc transactions/transactional_producer.cc
-    $<TARGET_OBJECTS:jangada_client_grpc>
+    $<TARGET_OBJECTS:jangada_client_grpc> $<TARGET_OBJECTS:jangada_client_admin>
   PUBLIC jangada_base jangada_record_batch
   PRIVATE jangada_oauth jangada_proto jangada_thread_executor jangada_x509 nlohmann_json::nlohmann_json OpenSSL::SSL
     PkgConfig::JANGADA_CODECS)
@@ -29,6 +32,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 target_precompile_headers(jangada_client_grpc REUSE_FROM jangada_grpc_headers)
+jangada_cold(jangada_client_admin jangada_grpc_headers)
 
 # The command line: what can be tested without a process is a library.
 find_package(CLI11 REQUIRED)
@@ -84,7 +88,7 @@ jangada_library(jangada_mirror_source COLD
     mirror/source/key_stores.cc mirror/source/options.cc mirror/source/properties.cc mirror/source/rules.cc
     mirror/source/scram.cc mirror/source/socket.cc mirror/source/source.cc
   PUBLIC jangada_authentication jangada_kafka_codec jangada_record_batch
-  PRIVATE jangada_x509 OpenSSL::SSL re2)
+  PRIVATE jangada_cluster jangada_x509 OpenSSL::SSL re2)
 jangada_library(jangada_mirror
   SOURCES mirror/comparison.cc mirror/copy_lane.cc mirror/copy_table.cc mirror/group_follower.cc mirror/partition_copy.cc
     mirror/position_writer.cc mirror/readiness.cc mirror/target.cc mirror/topic_follower.cc mirror/verifier.cc

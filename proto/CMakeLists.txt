@@ -19,6 +19,8 @@ set(JANGADA_PROTOS
   jangada/v1/status.proto
   jangada/v1/transaction.proto
 )
+# Those of operators' calls, which are cold code (scripts/cmake/JangadaTargets.cmake).
+set(cold_protos "/(admin|auth|backup|cluster_config|maintenance|quota|recovery|security|status|trash)\\.[a-z.]+$")
 
 find_package(Protobuf REQUIRED)
 find_program(JANGADA_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
@@ -60,20 +62,35 @@ foreach(proto IN LISTS JANGADA_PROTOS)
     COMMENT "Generating code for ${proto}")
 endforeach()
 
-# No warnings of ours for generated code; system headers for those who include it. The messages alone link no gRPC.
-add_library(jangada_messages STATIC ${message_sources})
+# generated_library(NAME SOURCES...): the library NAME, and its cold part NAME_cold.
+# No warnings of ours for generated code; system headers for those who include it.
+function(generated_library name)
+  set(cold_sources ${ARGN})
+  set(sources ${ARGN})
+  list(FILTER cold_sources INCLUDE REGEX ${cold_protos})
+  list(FILTER sources EXCLUDE REGEX ${cold_protos})
+  add_library(${name} STATIC ${sources})
+  add_library(${name}_cold STATIC ${cold_sources})
+  target_link_libraries(${name} PRIVATE ${name}_cold)
+  target_link_libraries(${name}_cold PRIVATE ${name} $<TARGET_NAME_IF_EXISTS:jangada_cold_options>)
+  foreach(library ${name} ${name}_cold)
+    add_dependencies(${library} jangada_generated_code)
+    # Joined, the heavy headers of generated code are read once.
+    set_target_properties(${library} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+    target_compile_options(${library} PRIVATE -w -g0)
+    target_include_directories(${library} SYSTEM PUBLIC ${generated_folder})
+  endforeach()
+endfunction()
+
+# The messages alone link no gRPC.
+add_custom_target(jangada_generated_code DEPENDS ${message_sources} ${service_sources})
+generated_library(jangada_messages ${message_sources})
 target_link_libraries(jangada_messages PUBLIC ${Protobuf_LIBRARIES})
-add_library(jangada_proto STATIC ${service_sources})
+generated_library(jangada_proto ${service_sources})
 target_link_libraries(jangada_proto PUBLIC jangada_messages gRPC::grpc++)
-foreach(library jangada_messages jangada_proto)
-  # Joined, the heavy headers of generated code are read once.
-  set_target_properties(${library} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  target_compile_options(${library} PRIVATE -w -g0)
-  target_include_directories(${library} SYSTEM PUBLIC ${generated_folder})
-endforeach()
 
 # Each generated file of messages has two tables of the same names.
-set_target_properties(jangada_messages PROPERTIES UNITY_BUILD_UNIQUE_ID JANGADA_FILE
+set_target_properties(jangada_messages jangada_messages_cold PROPERTIES UNITY_BUILD_UNIQUE_ID JANGADA_FILE
   UNITY_BUILD_CODE_BEFORE_INCLUDE [[
 #define JANGADA_JOIN_(a, b) a##b
 #define JANGADA_JOIN(a, b) JANGADA_JOIN_(a, b)
@@ -91,5 +108,4 @@ foreach(service admin group log peer recovery)
 endforeach()
 jangada_precompiled(jangada_grpc_headers HEADERS ${grpc_headers} LIBS jangada_proto)
 jangada_precompiled(jangada_grpc_headers_cold HEADERS ${grpc_headers} LIBS jangada_cold_options jangada_proto)
-jangada_precompiled(jangada_grpc_test_headers
-  HEADERS ${test_headers} ${grpc_headers} LIBS jangada_test_options jangada_proto GTest::gmock)
+set(grpc_headers ${grpc_headers} PARENT_SCOPE)  # the tests precompile them too

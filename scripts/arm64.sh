@@ -60,20 +60,20 @@ step_build() {
   [[ -d "$sysroot" ]] || make_sysroot
   cmake -S "$ROOT" -B "$build" -G Ninja --log-level=WARNING --toolchain "$ROOT/scripts/cmake/arm64-toolchain.cmake" \
     -DJANGADA_SYSROOT="$sysroot" -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE='-Og -DNDEBUG'
-  ninja -C "$build" -j "${JOBS:-$(nproc)}" jangada jangada-server base_test
+  ninja -C "$build" -j "${JOBS:-$(nproc)}" jangada jangada-server base_tests
 }
 
 step_test() {
   local program emulated="$build/emulated" offset
-  [[ -x "$build/bin/base_test" ]] || die "the arm64 programs are not built; run $0 build first."
+  [[ -x "$build/bin/base_tests" ]] || die "the arm64 programs are not built; run $0 build first."
   [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server
   mkdir -p "$emulated"
-  for program in jangada jangada-server base_test; do
+  for program in jangada jangada-server base_tests; do
     printf '#!/usr/bin/env bash\nexec qemu-aarch64 -cpu neoverse-n1 -L %q %q "$@"\n' "$sysroot" "$build/bin/$program" \
       >"$emulated/$program"
     chmod +x "$emulated/$program"
   done
-  "$emulated/base_test" --gtest_brief=1
+  "$emulated/base_tests" --gtest_brief=1
   offset="$(python3 -c 'from tests.fixture.local_cluster import free_offset; print(free_offset(3))')"
   JANGADA_BIN="$emulated" "$ROOT/scripts/demo.sh" --dir "$build/demo" --offset "$offset"
   JANGADA_ARM64="$emulated" python3 "$ROOT/tests/packages/arm64.py" --verbose

@@ -3,7 +3,7 @@
 #
 #   scripts/build.sh [release|debug|asan|tsan|fuzz|coverage] [TARGET...]
 #
-#   release   optimised, with line numbers (default)
+#   release   optimised (default)
 #   debug     not optimised, DCHECK on
 #   asan      AddressSanitizer and UndefinedBehaviorSanitizer over everything of ours
 #   tsan      ThreadSanitizer, only the targets that link neither gRPC nor RocksDB
@@ -12,9 +12,12 @@
 #
 # Without a TARGET everything of the preset is built. Binaries land in build/PRESET/bin/.
 # JOBS=N sets the number of compilers; by default one per core, fewer where memory is short.
+# DEBUG_LINES=1 gives the release build line numbers, for debuggers and profilers. It keeps them until DEBUG_LINES=0.
 # Exit: 0 built, 1 not, 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+
+readonly FAST_MINUTES=8 SLOW_MINUTES=30  # as in README.md
 
 case "${1:-}" in
   -h | --help) print_help; exit 0 ;;
@@ -23,19 +26,14 @@ case "${1:-}" in
   *) usage_error "$1 is not a preset." ;;
 esac
 
-# A file that includes gRPC's headers takes about this much memory to compile.
-kib_per_compiler=$((1536 * 1024))
+[[ "${JOBS:-1}" =~ ^(0|[1-9][0-9]*)$ ]] || usage_error "JOBS must be a number."
 
-default_jobs() {
-  local cores available by_memory
-  cores="$(nproc)"
-  available="$(awk '/^MemAvailable:/ { print $2 }' /proc/meminfo)"
-  by_memory=$((available / kib_per_compiler))
-  ((by_memory >= 1)) || by_memory=1
-  echo $((cores < by_memory ? cores : by_memory))
-}
-
-if [[ "$preset" == fuzz ]]; then "$ROOT/scripts/setup.sh" --fuzz; else "$ROOT/scripts/setup.sh"; fi
+# The programs alone need none of the tests' packages. The tests are configured wherever those are installed.
+needs=()
+[[ ! "$* " =~ ^((jangada|jangada-server|installable)\ )+$ ]] || needs=(--programs)
+[[ "$preset" != fuzz ]] || needs=(--fuzz)
+"$ROOT/scripts/setup.sh" "${needs[@]}"
+if "$ROOT/scripts/setup.sh" --check 2>/dev/null; then testing=ON; else testing=OFF; fi
 
 # The cache serves every checkout on the machine: paths below the checkout do not count.
 export CCACHE_BASEDIR="${CCACHE_BASEDIR:-$ROOT}"
@@ -61,12 +59,19 @@ case "$preset" in
     ;;
 esac
 
+options+=(-DBUILD_TESTING="$testing" ${DEBUG_LINES:+"-DJANGADA_DEBUG_LINES=$DEBUG_LINES"})
+
 build="$ROOT/build/$preset"
 started=$SECONDS
 if ! output="$(cmake -S "$ROOT" -B "$build" -G Ninja "${options[@]}" 2>&1)"; then
   printf '%s\n' "$output" >&2
   die "CMake could not configure the build, see above."
 fi
-jobs="${JOBS:-$(default_jobs)}"
+jobs="$(compiler_jobs)"
+if [[ "$preset" == release && ! -e "$build/bin/jangada-server" ]]; then
+  cores=$((0 < jobs && jobs < $(nproc) ? jobs : $(nproc)))
+  say "the first build of the programs takes $FAST_MINUTES to $SLOW_MINUTES minutes of processor time:" \
+    "about $((FAST_MINUTES / cores + 1)) to $((SLOW_MINUTES / cores + 1)) minutes here, with -j $jobs"
+fi
 ninja -C "$build" -j "$jobs" ${targets[@]+"${targets[@]}"} || die "the build failed, see above."
 say "$preset is built in $((SECONDS - started)) s (-j $jobs); binaries are in build/$preset/bin/"

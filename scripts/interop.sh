@@ -38,6 +38,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 case " $* " in
   *" --help "* | *" -h "*) print_help; exit 0 ;;
   *" --list "*) ;;
-  *) [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server s3_test ;;
+  *) [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server objects_tests ;;
 esac
 exec python3 "$ROOT/tests/interop/interop.py" "$@"

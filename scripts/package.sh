@@ -52,6 +52,8 @@ make_python() {
 }
 
 "$ROOT/scripts/setup.sh" --package
+# The library in libjangada-dev has line numbers. All programs are packed without them.
+[[ "${kinds[*]}" != *deb* ]] || export DEBUG_LINES="${DEBUG_LINES:-1}"
 [[ "${kinds[*]}" == python ]] || "$ROOT/scripts/build.sh" release installable
 declare -A suffix=([deb]=.deb [tarball]=.tar.gz [image]=.oci.tar [python]=.whl)
 for kind in "${kinds[@]}"; do

@@ -2,9 +2,10 @@
 # Installs the packages that building and testing need. Quick (well under a second, no network)
 # when nothing is missing, so the other scripts call it every time.
 #
-#   scripts/setup.sh [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package] [--package-test]
-#                    [--arm64] [--check] [--list]
+#   scripts/setup.sh [--programs] [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package]
+#                    [--package-test] [--arm64] [--check] [--list]
 #
+#   --programs  only what builds the two programs and runs the demo: nothing for the tests
 #   --format  also clang-format
 #   --lint    also clang-format and clang-tidy
 #   --docs    also Go, where there is none, and the certificates that it fetches with: the tests of the docs build grpcurl
@@ -35,10 +36,14 @@ packages=(
   libpugixml-dev                                                          # S3's answers
   libgoogle-perftools-dev                                                 # tcmalloc
   libsystemd-dev                                                          # the watchdog
-  libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests
+  python3                                                                 # the demo's checker
+)
+[[ " $* " == *" --programs "* ]] || packages+=(
+  libgtest-dev libgmock-dev python3-pytest python3-pytest-subtests        # tests
+  python3-grpcio python3-protobuf                                         # tests of the gRPC API
   python3-venv                                                            # tests install Python clients and linters
   kcat                                                                    # tests with a stock Kafka client
-  e2fsprogs xfsprogs mount procps iproute2                                # crash tests, cluster.sh
+  e2fsprogs mount procps iproute2                                         # crash tests
   openssl                                                                 # tests: another authority's certificates
   elfutils                                                                # tests: the stacks of a client that hangs
   zsh                                                                     # tests of its completion
@@ -50,6 +55,7 @@ check_only=false
 list_only=false
 for argument in "$@"; do
   case "$argument" in
+    --programs) ;;
     --docs) packages+=(ca-certificates); command -v go >/dev/null || packages+=(golang-go) ;;
     --browser) packages+=('chromium-headless-shell|chromium-browser' 'chromium-driver|chromium-chromedriver'
       python3-selenium fonts-dejavu-core) ;;

@@ -29,6 +29,9 @@ add_subdirectory(node)
 
 find_package(CLI11 REQUIRED)
 add_executable(jangada-server main.cc)
+# Of an inline function or a template the linker keeps the first copy that it meets, so the optimised libraries come first.
+get_property(optimised GLOBAL PROPERTY JANGADA_OPTIMISED_LIBRARIES)
+target_link_libraries(jangada-server PRIVATE ${optimised} jangada_messages jangada_proto)
 target_link_libraries(jangada-server PRIVATE
   jangada_options jangada_commit jangada_node jangada_log_level jangada_service_manager jangada_async_logger
   jangada_console_decoder jangada_monotonic_waits jangada_log CLI11::CLI11 spdlog::spdlog)

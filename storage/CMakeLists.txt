@@ -44,11 +44,11 @@ jangada_library(jangada_cleaner
   PRIVATE jangada_record_batch OpenSSL::Crypto)
 
 # Whose folder it is: identity, lock, format version.
-jangada_library(jangada_data_folder SOURCES data_folder.cc PUBLIC jangada_base jangada_files PRIVATE jangada_log)
+jangada_library(jangada_data_folder COLD SOURCES data_folder.cc PUBLIC jangada_base jangada_files PRIVATE jangada_log)
 
 # A bucket of S3. Its address is a library of its own, since the options' checks need nothing else.
 find_package(pugixml REQUIRED)
-jangada_library(jangada_s3_address SOURCES objects/s3_address.cc PUBLIC jangada_base)
+jangada_library(jangada_s3_address COLD SOURCES objects/s3_address.cc PUBLIC jangada_base)
 jangada_library(jangada_s3
   SOURCES objects/credential_cache.cc objects/credential_sources.cc objects/credentials_file.cc objects/http_loop.cc
     objects/request_slots.cc objects/s3_client.cc objects/s3_documents.cc objects/s3_errors.cc objects/s3_operations.cc

@@ -1,3 +1,5 @@
+include(JangadaTests)
+
 add_subdirectory(base)
 add_subdirectory(raft)
 add_subdirectory(storage)
@@ -21,3 +23,5 @@ add_subdirectory(docs)
 add_subdirectory(packages)
 add_subdirectory(sim)
 add_subdirectory(fuzz)
+
+jangada_tsan_target()

@@ -8,7 +8,7 @@ target_compile_options(jangada_options INTERFACE -w)  # that project's warnings 
 
 # As in JangadaTargets.cmake, without precompiled headers, which would not fit every project's options.
 function(jangada_library name)
-  cmake_parse_arguments(ARG "" "PRECOMPILED" "SOURCES;PUBLIC;PRIVATE" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "PRECOMPILED" "SOURCES;PUBLIC;PRIVATE" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC ${ARG_PUBLIC} PRIVATE jangada_options ${ARG_PRIVATE})
 endfunction()

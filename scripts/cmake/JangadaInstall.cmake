@@ -8,8 +8,9 @@ include(CMakePackageConfigHelpers)
 # nothing in this tree; outside, its package finds what it needs.
 add_library(jangada_archive STATIC
   $<TARGET_OBJECTS:jangada_client> $<TARGET_OBJECTS:jangada_client_grpc> $<TARGET_OBJECTS:jangada_record_batch>
-  $<TARGET_OBJECTS:jangada_thread_executor> $<TARGET_OBJECTS:jangada_x509> $<TARGET_OBJECTS:jangada_base>
-  $<TARGET_OBJECTS:jangada_oauth> $<TARGET_OBJECTS:jangada_messages> $<TARGET_OBJECTS:jangada_proto>)
+  $<TARGET_OBJECTS:jangada_thread_executor> $<TARGET_OBJECTS:jangada_base> $<TARGET_OBJECTS:jangada_messages>
+  $<TARGET_OBJECTS:jangada_proto> $<TARGET_OBJECTS:jangada_client_admin> $<TARGET_OBJECTS:jangada_x509>
+  $<TARGET_OBJECTS:jangada_oauth> $<TARGET_OBJECTS:jangada_messages_cold> $<TARGET_OBJECTS:jangada_proto_cold>)
 set_target_properties(jangada_archive PROPERTIES OUTPUT_NAME jangada EXPORT_NAME client LINKER_LANGUAGE CXX)
 target_compile_features(jangada_archive INTERFACE cxx_std_20)
 target_include_directories(jangada_archive INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

@@ -4,7 +4,7 @@
 # CMake's own UNITY_BUILD includes files by their absolute paths, with which no two checkouts share the compiler's cache.
 
 option(JANGADA_UNITY "Compile the files of a target together; OFF shows missing includes" ON)
-set(JANGADA_UNITY_FILES 20 CACHE STRING "How many files are compiled together at most")
+set(JANGADA_UNITY_FILES 30 CACHE STRING "How many files are compiled together at most; of tests, half as many")
 
 # jangada_unity_files(TARGET FILES...): gives TARGET unity files of about equal length that include FILES.
 # scripts/lib/lint.py knows them by their ending, and reads them to find the command for each single file.
@@ -12,7 +12,12 @@ function(jangada_unity_files target)
   set(files ${ARGN})
   list(SORT files)
   list(LENGTH files count)
-  math(EXPR parts "(${count} + ${JANGADA_UNITY_FILES} - 1) / ${JANGADA_UNITY_FILES}")
+  set(most ${JANGADA_UNITY_FILES})
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  if(jangada_test_options IN_LIST libraries)  # GoogleTest's macros take the compiler much more memory
+    math(EXPR most "(${most} + 1) / 2")
+  endif()
+  math(EXPR parts "(${count} + ${most} - 1) / ${most}")
   foreach(part RANGE 1 ${parts})
     math(EXPR first "${count} * (${part} - 1) / ${parts}")
     math(EXPR length "${count} * ${part} / ${parts} - ${first}")

@@ -5,6 +5,7 @@ set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
 set(CMAKE_SYSROOT ${JANGADA_SYSROOT})
 set(CMAKE_TRY_COMPILE_PLATFORM_VARIABLES JANGADA_SYSROOT)
 set(CMAKE_EXE_LINKER_FLAGS_INIT -B/usr/bin)  # where the cross-compiler finds mold, which links for every processor
+set(CMAKE_GTEST_DISCOVER_TESTS_DISCOVERY_MODE PRE_TEST)  # the build cannot run a test program to list its cases
 
 # The code generators are this machine's; all else is the target's.
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

@@ -23,3 +23,28 @@ usage_error() {
 print_help() {
   awk 'NR == 1 { next } /^#/ { sub(/^# ?/, ""); print; next } { exit }' "$0"
 }
+
+# The memory that is available, in MiB: the machine's, or less if a container or another control group limits it.
+available_mib() {
+  local mib group file limit files=(/sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+  mib="$(awk '/^MemAvailable:/ { print int($2 / 1024) }' /proc/meminfo)"
+  group="$(sed -n 's/^0:://p' /proc/self/cgroup 2>/dev/null || true)"
+  while [[ "$group" == /?* ]]; do
+    files+=("/sys/fs/cgroup$group/memory.max")
+    group="${group%/*}"
+  done
+  for file in "${files[@]}"; do
+    limit="$(cat "$file" 2>/dev/null || true)"
+    if [[ "$limit" =~ ^[0-9]+$ ]] && ((limit >> 20 < mib)); then mib=$((limit >> 20)); fi
+  done
+  echo "$mib"
+}
+
+# jobs_that_fit PER_CORE MIB: how many jobs of that size to run at once; at least one.
+jobs_that_fit() {
+  local by_cores=$(($1 * $(nproc))) by_memory=$(($(available_mib) / $2))
+  echo $((by_memory < 1 ? 1 : by_memory < by_cores ? by_memory : by_cores))
+}
+
+# How many compilers or linters to run at once. A file that includes gRPC's headers takes about 1.5 GiB.
+compiler_jobs() { echo "${JOBS:-$(jobs_that_fit 1 1536)}"; }

@@ -8,7 +8,7 @@ add_custom_command(
   VERBATIM)
 
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
-jangada_library(jangada_console_access SOURCES access.cc PUBLIC jangada_base PRIVATE OpenSSL::Crypto jangada_log)
+jangada_library(jangada_console_access COLD SOURCES access.cc PUBLIC jangada_base PRIVATE OpenSSL::Crypto jangada_log)
 
 # What runs in the decoder process.
 find_package(PkgConfig REQUIRED)

@@ -20,39 +20,11 @@ target_include_directories(jangada_controller_records SYSTEM PUBLIC ${records_fo
 target_link_libraries(jangada_controller_records PUBLIC ${Protobuf_LIBRARIES})
 
 jangada_library(jangada_controller
-  SOURCES
-    controller.cc
-    controller_leader.cc
-    controller_machine.cc
-    controller_registration.cc
-    admission.cc
-    apply_record.cc
-    backup_changes.cc
-    backup_records.cc
-    barrier_call.cc
-    bootstrap.cc
-    bootstrap_driver.cc
-    liveness.cc
-    lost_disk.cc
-    membership_driver.cc
-    mirror_records.cc
-    mirror_requests.cc
-    placement.cc
-    queue_changes.cc
-    queue_records.cc
-    quota_records.cc
-    removal.cc
-    reconciler.cc
-    records.cc
-    controller_client.cc
-    records_envelope.cc
-    replica_check.cc
-    requests.cc
-    restored_cluster.cc
-    security_records.cc
-    topic_requests.cc
-    transfer_backoff.cc
-    trash.cc
-    upgrade.cc
+  SOURCES apply_record.cc barrier_call.cc controller.cc controller_client.cc controller_leader.cc controller_machine.cc
+    controller_registration.cc liveness.cc placement.cc reconciler.cc records.cc records_envelope.cc replica_check.cc
+    transfer_backoff.cc trash.cc
+  COLD_SOURCES admission.cc backup_changes.cc backup_records.cc bootstrap.cc bootstrap_driver.cc lost_disk.cc
+    membership_driver.cc mirror_records.cc mirror_requests.cc queue_changes.cc queue_records.cc quota_records.cc
+    removal.cc requests.cc restored_cluster.cc security_records.cc topic_requests.cc upgrade.cc
   PUBLIC jangada_base jangada_cluster jangada_quotas jangada_security_state
   PRIVATE jangada_controller_records jangada_log)

@@ -22,24 +22,22 @@ target_link_libraries(jangada_health_messages PUBLIC ${Protobuf_LIBRARIES})
 
 # The gRPC services: see grpc_server.h.
 jangada_library(jangada_grpc
-  SOURCES grpc_server.cc
-    call/arguments.cc call/call_meter.cc call/call_scope.cc call/convert.cc call/router.cc call/status_map.cc call/timer.cc
-    call/repair_strings.cc call/unary_call.cc
-    access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc access/token_session.cc
-    forwarding/forwarded_member.cc forwarding/forwarded_produce.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
-    forwarding/mirror_leaders.cc forwarding/queue_leaders.cc forwarding/remote_leader.cc forwarding/retry.cc
-    intake/health.cc intake/intake.cc intake/reflection_proxy.cc
-    log/consume_call.cc log/cursor.cc log/log_service.cc log/produce_admission.cc log/produce_stream.cc log/quota_pacer.cc
-    mirror/import_arguments.cc mirror/mirror_service.cc
-    groups/group_arguments.cc groups/group_convert.cc groups/group_errors.cc groups/group_lag.cc
-    groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc groups/group_stream.cc
-    groups/incremental_member.cc
-    queues/held_deliveries.cc queues/queue_service.cc queues/queue_stream.cc queues/queue_worker.cc
-    queues/leader_service.cc queues/record_feed.cc queues/settlement_sender.cc
-    transactions/transaction_convert.cc transactions/transaction_list.cc transactions/transaction_service.cc
-    admin/admin_service.cc admin/cluster_config_service.cc admin/describe_partitions.cc admin/maintenance_service.cc
-    admin/await_followers.cc admin/backup_service.cc admin/compact_topic.cc admin/quota_service.cc
-    admin/listener_checks.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc
+  SOURCES grpc_server.cc access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc
+    access/token_session.cc admin/describe_partitions.cc call/arguments.cc call/call_meter.cc call/call_scope.cc
+    call/convert.cc call/repair_strings.cc call/router.cc call/status_map.cc call/timer.cc call/unary_call.cc
+    forwarding/forwarded_member.cc forwarding/forwarded_produce.cc forwarding/forwarding_broker.cc
+    forwarding/mirror_leaders.cc forwarding/peers.cc forwarding/produce_queue.cc forwarding/queue_leaders.cc
+    forwarding/remote_leader.cc forwarding/retry.cc groups/group_arguments.cc groups/group_convert.cc
+    groups/group_errors.cc groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc
+    groups/group_stream.cc groups/incremental_member.cc intake/intake.cc log/consume_call.cc log/cursor.cc
+    log/log_service.cc log/produce_admission.cc log/produce_stream.cc log/quota_pacer.cc mirror/import_arguments.cc
+    mirror/mirror_service.cc queues/held_deliveries.cc queues/leader_service.cc queues/queue_service.cc
+    queues/queue_stream.cc queues/queue_worker.cc queues/record_feed.cc queues/settlement_sender.cc
+    transactions/transaction_convert.cc transactions/transaction_service.cc
+  COLD_SOURCES access/security_service.cc admin/admin_service.cc admin/await_followers.cc admin/backup_service.cc
+    admin/cluster_config_service.cc admin/compact_topic.cc admin/listener_checks.cc admin/maintenance_service.cc
+    admin/quota_service.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc groups/group_lag.cc
+    intake/health.cc intake/reflection_proxy.cc transactions/transaction_list.cc
   PUBLIC jangada_base jangada_reports
   PRIVATE jangada_grpc_wire jangada_workers jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster
     jangada_health_messages

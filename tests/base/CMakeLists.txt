@@ -1,12 +1,7 @@
-jangada_test(base_test SOURCES base_test.cc cancellation_token_test.cc gather_test.cc memory_budget_test.cc LIBS jangada_base)
-jangada_test(steps_test SOURCES lifetime_test.cc steps_test.cc LIBS jangada_base)
-jangada_test(latency_histogram_test SOURCES latency_histogram_test.cc LIBS jangada_base)
-jangada_test(murmur2_test SOURCES murmur2_test.cc LIBS jangada_base)
-jangada_test(typed_text_test SOURCES host_port_test.cc hosts_file_test.cc printable_test.cc saved_text_test.cc
-  subject_spelling_test.cc LIBS jangada_base)
-jangada_test(loopback_test SOURCES loopback_test.cc LIBS jangada_base)
-target_compile_definitions(loopback_test PRIVATE LOOPBACK_HOSTS="${CMAKE_CURRENT_SOURCE_DIR}/loopback_hosts.txt")
-jangada_test(shard_test SOURCES shard_test.cc thread_executor_test.cc LIBS jangada_threads)
-jangada_test(log_rate_limiter_test SOURCES descriptors_test.cc exit_guard_test.cc log_rate_limiter_test.cc LIBS jangada_log)
-jangada_test(containers_test SOURCES containers_test.cc LIBS jangada_base)
-jangada_test(workers_test SOURCES workers_test.cc LIBS jangada_threads jangada_workers jangada_log)
+jangada_test(base_tests
+  SOURCES base_test.cc cancellation_token_test.cc containers_test.cc descriptors_test.cc exit_guard_test.cc
+    gather_test.cc host_port_test.cc hosts_file_test.cc latency_histogram_test.cc lifetime_test.cc
+    log_rate_limiter_test.cc loopback_test.cc memory_budget_test.cc murmur2_test.cc printable_test.cc saved_text_test.cc
+    shard_test.cc steps_test.cc subject_spelling_test.cc thread_executor_test.cc workers_test.cc
+  LIBS jangada_base jangada_log jangada_threads jangada_workers)
+target_compile_definitions(base_tests PRIVATE LOOPBACK_HOSTS="${CMAKE_CURRENT_SOURCE_DIR}/loopback_hosts.txt")

@@ -19,4 +19,4 @@ target_link_libraries(slow_sync PRIVATE jangada_options)
 # The Python benchmarks are run by scripts/measure.sh and scripts/bench.sh; these test their reports.
 jangada_python_test(against_kafka_test)
 jangada_python_test(rolling_test)
-jangada_python_test(partitions_test LABELS integration)
+jangada_python_test(partitions_test LABELS integration extended)

@@ -1,24 +1,22 @@
-# tests of client
-jangada_test(metadata_backoff_test SOURCES routing/metadata_backoff_test.cc LIBS jangada_client)
-jangada_test(partition_queue_test SOURCES producer/partition_queue_test.cc wire/send_window_test.cc LIBS jangada_client)
-jangada_test(grpc_produce_request_test SOURCES wire/produce_request_test.cc LIBS jangada_client jangada_proto
-  PRECOMPILED jangada_grpc_test_headers)
-jangada_test(delivery_ledger_test SOURCES queues/delivery_ledger_test.cc LIBS jangada_client)
-jangada_test(token_cache_test SOURCES rpc/token_cache_test.cc tokens/token_keeper_test.cc tokens/token_source_test.cc
-  LIBS jangada_client)
+# The C++ library and the command line. The slow ones call real gRPC services at the nodes of a cluster in memory.
+jangada_test(client_tests
+  SOURCES cli/balance/balance_plan_test.cc cli/bench/bench_test.cc cli/cli_test.cc cli/command_line_test.cc
+    cli/compaction_test.cc cli/input/retention_test.cc cli/input/setting_units_test.cc
+    cli/output/partition_report_test.cc cli/parser/arguments_test.cc cli/parser/completion_test.cc
+    cli/parser/suggest_test.cc cli/parser/values_test.cc cli/recover/recover_plan_test.cc cli/settings/profile_test.cc
+    cli/status/catch_up_watch_test.cc cli/stream_commands_test.cc client_test.cc consumer_assignment_test.cc
+    consumer_test.cc mirror/copy_test.cc mirror/source_options_test.cc producer/partition_queue_test.cc producer_test.cc
+    queues/delivery_ledger_test.cc refusal_test.cc routing/metadata_backoff_test.cc rpc/token_cache_test.cc
+    throttled_producer_test.cc tls_exit_test.cc tokens/token_keeper_test.cc tokens/token_source_test.cc
+    transactional_producer_test.cc wire/produce_request_test.cc wire/send_window_test.cc ../server/grpc/cutting_proxy.cc
+  LIBS jangada_cli jangada_client jangada_grpc jangada_log jangada_memory_cluster jangada_mirror jangada_proto
+    jangada_quotas jangada_security OpenSSL::SSL
+  PRECOMPILED jangada_grpc_test_headers
+  SLOW Client*Test.* ConsumerAssignmentTest.* StreamCommandsTest.* ThrottledProducerTest.* TransactionTest.*)
+target_compile_definitions(client_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
-# Against real gRPC services at the nodes of a cluster in memory.
-jangada_test(client_test
-  SOURCES
-    client_test.cc consumer_assignment_test.cc consumer_test.cc producer_test.cc cli/stream_commands_test.cc
-    throttled_producer_test.cc transactional_producer_test.cc ${CMAKE_SOURCE_DIR}/tests/server/grpc/cutting_proxy.cc
-  LIBS jangada_cli jangada_client jangada_quotas jangada_grpc jangada_memory_cluster jangada_proto jangada_log
-  TIMEOUT 240 PRECOMPILED jangada_grpc_test_headers)
-jangada_test(client_refusal_test SOURCES refusal_test.cc
-  LIBS jangada_client jangada_grpc jangada_memory_cluster jangada_proto jangada_security jangada_log
-  PRECOMPILED jangada_grpc_test_headers)
-add_subdirectory(cli)
-set_tests_properties(client_test PROPERTIES LABELS slow)
-jangada_test(tls_exit_test SOURCES tls_exit_test.cc LIBS jangada_client OpenSSL::SSL)
-jangada_test(mirror_client_test SOURCES mirror/copy_test.cc mirror/source_options_test.cc LIBS jangada_mirror
-  PRECOMPILED jangada_grpc_test_headers)
+# tests/integration/cli_test.py runs every command against real nodes.
+jangada_python_test(cli_manual_test FILE cli/manual_test.py)
+jangada_python_test(cli_zsh_test FILE cli/zsh_test.py)
+jangada_python_test(cli_credentials_test FILE cli/credentials_test.py LABELS integration extended)
+jangada_python_test(cli_wait_test FILE cli/wait_test.py LABELS integration)

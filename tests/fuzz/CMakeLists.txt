@@ -74,10 +74,8 @@ function(fuzz_target name)
     target_link_options(${program} PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzzers ${program})
   else()
-    target_precompile_headers(${program} REUSE_FROM jangada_std_headers)
-    add_test(NAME ${program} COMMAND ${program})
-    math(EXPR timeout "60 * ${JANGADA_TIMEOUT_FACTOR}")
-    set_tests_properties(${program} PROPERTIES TIMEOUT ${timeout})
+    jangada_cold(${program} jangada_std_headers)
+    jangada_command_test(${program} COMMAND ${program} LABELS extended)
   endif()
 endfunction()
 
@@ -105,7 +103,7 @@ fuzz_target(bucket_objects LIBS fuzzed_bucket)
 fuzz_target(partition_commands LIBS fuzzed_partition)
 
 if(NOT JANGADA_FUZZ)
-  jangada_test(declared_sizes_test
+  jangada_test(fuzz_tests
     SOURCES declared_sizes_test.cc allocations.cc instant_broker.cc
     LIBS fuzzed_states fuzzed_controller fuzzed_groups jangada_kafka_protocol jangada_wire jangada_messages PkgConfig::JANGADA_CODECS)
 endif()

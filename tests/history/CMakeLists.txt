@@ -3,5 +3,8 @@ jangada_library(jangada_history SOURCES checker.cc edn.cc groups.cc members.cc m
   restored_transactions.cc transactions.cc PUBLIC jangada_base)
 add_executable(check_history check_history.cc)
 target_link_libraries(check_history PRIVATE jangada_options jangada_history)
-jangada_test(history_test SOURCES checker_test.cc edn_test.cc groups_test.cc members_test.cc metadata_test.cc numbering_test.cc
-  transactions_test.cc LIBS jangada_history)
+add_dependencies(default_tests check_history)
+jangada_test(history_tests
+  SOURCES checker_test.cc edn_test.cc groups_test.cc members_test.cc metadata_test.cc numbering_test.cc
+    transactions_test.cc
+  LIBS jangada_history)

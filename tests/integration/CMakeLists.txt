@@ -1,124 +1,44 @@
-# tests of integration: real jangada-server processes on free ports, in temporary folders. They mostly wait, so they
-# run beside other tests; those that need a quiet machine are RUN_SERIAL.
+# Real jangada-server processes on free ports, in temporary folders. Each file opens with what it tests.
 add_library(jangada_integration STATIC load.cc server_process.cc test_cluster.cc)
 target_link_libraries(jangada_integration PUBLIC jangada_client PRIVATE jangada_options jangada_test_options GTest::gmock)
 target_precompile_headers(jangada_integration REUSE_FROM jangada_test_headers)
-if(TARGET jangada-server)
-  target_compile_definitions(jangada_integration PRIVATE JANGADA_SERVER="$<TARGET_FILE:jangada-server>")
-else()
-  target_compile_definitions(jangada_integration PRIVATE JANGADA_SERVER="jangada-server")
-endif()
-foreach(test cluster_test disk_test membership_test refusal_test watch_test)
-  jangada_test(${test} SOURCES ${test}.cc LIBS jangada_integration metrics_judges raw_http_client TIMEOUT 180 LABELS integration)
-endforeach()
-jangada_test(bootstrap_node_test SOURCES bootstrap_node_test.cc LIBS jangada_integration TIMEOUT 240 LABELS integration)
-target_compile_definitions(bootstrap_node_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-jangada_test(grpc_groups_test SOURCES grpc_groups_test.cc LIBS jangada_integration jangada_proto
-  PRECOMPILED jangada_grpc_test_headers TIMEOUT 240 LABELS integration)
-jangada_test(library_test SOURCES group_consumer_test.cc library_test.cc LIBS jangada_integration TIMEOUT 240 LABELS integration)
-jangada_test(queue_worker_test SOURCES queue_worker_test.cc LIBS jangada_integration jangada_proto TIMEOUT 240 LABELS integration)
-target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+target_compile_definitions(jangada_integration PRIVATE JANGADA_SERVER="$<TARGET_FILE:jangada-server>")
 
-# The command line as people and scripts use it, and what the cluster answers to mistakes.
-jangada_python_test(cli_integration_test FILE cli_test.py TIMEOUT 450 LABELS integration)
-jangada_python_test(consume_group_test TIMEOUT 300 LABELS integration)
-jangada_python_test(withdrawn_revoke_test PYTHON /usr/bin/python3 TIMEOUT 200 LABELS integration)
-jangada_python_test(typed_options_test TIMEOUT 300 LABELS integration)
-jangada_python_test(odd_records_test FILE ../fixture/python_clients.py ARGS ${CMAKE_CURRENT_SOURCE_DIR}/odd_records_test.py
-  TIMEOUT 400 LABELS integration)
-jangada_python_test(mistakes_test TIMEOUT 300 LABELS integration)
-if(NOT JANGADA_ASAN)  # whose allocator keeps what is freed
-  jangada_python_test(garbage_test LABELS integration)
-endif()
+jangada_test(integration_tests
+  SOURCES bootstrap_node_test.cc cluster_test.cc disk_test.cc group_consumer_test.cc grpc_groups_test.cc library_test.cc
+    membership_test.cc queue_worker_test.cc refusal_test.cc watch_test.cc
+  LIBS jangada_integration jangada_proto metrics_judges raw_http_client
+  PRECOMPILED jangada_grpc_test_headers
+  LABELS integration
+  EXTENDED BootstrapNodeTest.* DiskTest.* WatchTest.*)
+target_compile_definitions(integration_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
-# Names in /etc/hosts while the name server is down.
-jangada_python_test(hosts_file_test TIMEOUT 240 LABELS integration)
-
-# A consumer reads at the follower in its rack.
-jangada_python_test(nearest_replica_test TIMEOUT 300 LABELS integration)
-
-# The health check, an empty disk that is refilled without a command, and a published port.
-jangada_python_test(container_test TIMEOUT 400 LABELS integration)
-
-# Several Kafka listeners, with TLS and SASL.
-jangada_python_test(kafka_listeners_test TIMEOUT 300 LABELS integration)
-jangada_python_test(shard_threads_test TIMEOUT 120 LABELS integration)
-
-# A rule that a closed node accepts works, and its audit log has no gaps.
-jangada_python_test(accepted_rules_test TIMEOUT 300 LABELS integration)
-
-# A follower behind a slow line, nodes that were all stopped for a while, and a storm of TLS handshakes.
-foreach(test slow_line_test stopped_nodes_test handshake_storm_test)
-  jangada_python_test(${test} TIMEOUT 300 LABELS integration)
-  set_tests_properties(${test} PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+# The default run has each feature once. The command line's test adds queues, restores, mirrors and logins.
+jangada_python_test(cli_integration_test FILE cli_test.py LABELS integration LONG)
+jangada_python_test(compaction_integration_test FILE compaction_test.py LABELS integration)
+jangada_python_test(transactions_integration_test FILE transactions_test.py LABELS integration)
+jangada_python_test(balance_drain_test FILE balance_test.py::DrainTest LABELS integration)
+foreach(test access_control cluster_config erase kafka_listeners nearest_replica quota released_bucket shard_threads status
+    tls_ports trash upgrade)
+  jangada_python_test(${test}_test LABELS integration)
 endforeach()
 
-# A node that gets heartbeats but no records.
-jangada_python_test(caught_up_test TIMEOUT 300 LABELS integration)
-set_tests_properties(caught_up_test PROPERTIES SKIP_RETURN_CODE 77)
-
-# A node stops while its store is at work.
-jangada_python_test(busy_stop_test TIMEOUT 300 LABELS integration)
-
-# What jangada status says. With JANGADA_RELEASED=FOLDER in its environment also of that release's nodes.
-jangada_python_test(status_test TIMEOUT 300 LABELS integration)
-
-# Deleted topics, options of the whole cluster, users and ACLs, and copies through JSON: these run beside other tests.
-foreach(test trash_test cluster_config_test access_control_test produce_json_test)
-  jangada_python_test(${test} TIMEOUT 300 LABELS integration)
-endforeach()
-
-# Quotas from the command line to the metrics.
-jangada_python_test(quota_test TIMEOUT 300 LABELS integration)
-
-# Files that are written whole or not at all. With JANGADA_RELEASED=FOLDER that release's command line reads too.
-jangada_python_test(transactions_integration_test FILE transactions_test.py TIMEOUT 300 LABELS integration)
-
-# Compacted topics. With JANGADA_RELEASED=FOLDER that release's command line reads too.
-jangada_python_test(compaction_integration_test FILE compaction_test.py TIMEOUT 300 LABELS integration)
-
-# Settings that delete records, groups that miss them, and input that a topic refuses.
-jangada_python_test(slips_test TIMEOUT 300 LABELS integration)
-
-# TLS on the gRPC, peer and HTTP ports, and the files behind it.
-foreach(test tls_files_test tls_ports_test)
-  jangada_python_test(${test} TIMEOUT 300 LABELS integration)
-endforeach()
-
-# Nodes that are drained, added and replaced.
-foreach(case Drain Growth Shrink Replacement)
+foreach(case Growth Shrink Replacement)
   string(TOLOWER balance_${case}_test name)
-  jangada_python_test(${name} FILE balance_test.py ARGS ${case}Test TIMEOUT 240 LABELS integration)
+  jangada_python_test(${name} FILE balance_test.py::${case}Test LABELS integration extended)
 endforeach()
-
-# A cluster is closed node by node (with JANGADA_RELEASED=FOLDER after an upgrade from that release), its certificates
-# are replaced, and strangers come to its ports.
-foreach(test closing_test renewal_test strangers_test)
-  jangada_python_test(${test} TIMEOUT 300 LABELS integration)
+foreach(test accepted_rules busy_stop caught_up client_side_status closing consume_group container damage grey_failures
+    handshake_storm hosts_file last_copy mistakes overtaken_export produce_json recover renewal restore slips slow_line
+    stopped_nodes strangers tls_files typed_options withdrawn_revoke)
+  jangada_python_test(${test}_test LABELS integration extended)
 endforeach()
-
-# Producers that reuse sequence numbers, with our Python package and librdkafka.
-jangada_python_test(reused_sequences_test FILE ../fixture/python_clients.py
-  ARGS ${CMAKE_CURRENT_SOURCE_DIR}/reused_sequences_test.py TIMEOUT 400 LABELS integration)
-
-# What a newcomer meets first with the command line.
-jangada_python_test(first_steps_test FILE ../fixture/python_clients.py
-  ARGS ${CMAKE_CURRENT_SOURCE_DIR}/first_steps_test.py TIMEOUT 400 LABELS integration)
-
-# What status sees of a client's troubles, and floods at all ports (Debian's own Python, which sees Debian's gRPC).
-jangada_python_test(client_side_status_test TIMEOUT 300 LABELS integration)
-if(NOT JANGADA_ASAN)  # whose shadow memory counts in the limit
-  jangada_python_test(floods_test PYTHON /usr/bin/python3 TIMEOUT 400 LABELS integration)
+set_tests_properties(handshake_storm_test slow_line_test stopped_nodes_test PROPERTIES RUN_SERIAL TRUE)
+if(NOT JANGADA_ASAN)  # these bound a node's memory, and its allocator keeps what is freed
+  jangada_python_test(floods_test LABELS integration extended)
+  jangada_python_test(garbage_test LABELS integration extended)
 endif()
 
-# Disks that are damaged or lost for good, and folders that are put back from copies, and records that must be gone.
-foreach(test damage_test erase_test last_copy_test overtaken_export_test recover_test restore_test)
-  jangada_python_test(${test} TIMEOUT 300 LABELS integration)
+# With our Python package and librdkafka.
+foreach(test first_steps odd_records reused_sequences)
+  jangada_python_test(${test}_test LABELS integration downloads)
 endforeach()
-
-# The data folders of each release. With JANGADA_RELEASED=FOLDER in its environment also upgrades from that release's programs.
-jangada_python_test(upgrade_test TIMEOUT 600 LABELS integration)
-jangada_python_test(released_bucket_test TIMEOUT 400 LABELS integration)
-
-# Nodes and groups that are slow or stuck, not down.
-jangada_python_test(grey_failures_test TIMEOUT 400 LABELS integration)

@@ -1,5 +1,5 @@
 # Tests of scripts/. They use stand-ins for the programs, and start no node.
-foreach(test clang_tidy_test cluster_script_test compile_test mutants_test scripts_test sim_coverage_test test_report_test)
+foreach(test clang_tidy_test compile_test mutants_test scripts_test sim_coverage_test test_report_test)
   jangada_python_test(${test})
 endforeach()
-set_tests_properties(cluster_script_test PROPERTIES LABELS slow)
+jangada_python_test(cluster_script_test LABELS slow)

@@ -31,34 +31,30 @@ target_link_libraries(jangada_sim_main PRIVATE jangada_options jangada_test_opti
 add_executable(sim $<TARGET_OBJECTS:jangada_sim_main>)
 target_link_libraries(sim PRIVATE jangada_options jangada_sim)
 
-# A minute of two cores on the same worlds every time; sanitizers make each several times as slow. More: scripts/sim.sh.
-set(sim_test_seeds 120)
+# The same worlds every time: a sample by default, and more with --all. Sanitizers make each several times as slow.
+set(seeds 120)
 if(JANGADA_ASAN)
-  set(sim_test_seeds 60)
+  set(seeds 60)
 endif()
-add_test(NAME sim_test COMMAND sim --seeds ${sim_test_seeds} --jobs 2)
-set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 10000)  # first: not beside real nodes
+jangada_command_test(sim_sample_test COMMAND sim --seeds 4 --jobs 1 LABELS slow)
+jangada_command_test(sim_test COMMAND sim --seeds ${seeds} --jobs 2 LABELS extended LONG)
+set_tests_properties(sim_test PROPERTIES PROCESSORS 2)
+
+# Worlds in which every copy of some entries is damaged.
+jangada_command_test(sim_last_copies_sample_test COMMAND sim --last-copies --seeds 12 LABELS slow)
+jangada_command_test(sim_last_copies_test COMMAND sim --last-copies --seeds ${seeds} LABELS extended)
 
 # Some worlds from far beyond those. Almost any change makes a seed draw another run, so none stands for a certain situation.
 foreach(seed 9072 2700058 2701031 81234750)
-  add_test(NAME sim_seed_${seed}_test COMMAND sim --seed ${seed})
-  set_tests_properties(sim_seed_${seed}_test PROPERTIES TIMEOUT 120)
+  jangada_command_test(sim_seed_${seed}_test COMMAND sim --seed ${seed} LABELS slow)
 endforeach()
 
-# What slow disks and links cost a record, in round trips and syncs.
-jangada_test(sim_pace_test SOURCES pace_test.cc LIBS jangada_sim)
-
-# Whom a node admits while it only learns the controller's log.
-jangada_test(sim_learner_test SOURCES learner_test.cc LIBS jangada_sim)
-
-# Worlds in which every copy of some entries is damaged.
-add_test(NAME sim_last_copies_test COMMAND sim --last-copies --seeds ${sim_test_seeds})
-set_tests_properties(sim_last_copies_test PROPERTIES TIMEOUT 1500 COST 600)
+# What slow disks and links cost a record, and whom a node admits while it only learns the controller's log.
+jangada_test(sim_tests SOURCES learner_test.cc pace_test.cc LIBS jangada_sim LABELS slow)
 
 # What clients saw is a history that another judge can read: nothing that the simulator knows beside it is needed.
-add_test(NAME sim_history_test COMMAND bash -c
+jangada_command_test(sim_history_test LABELS slow COMMAND bash -c
   "file=$(mktemp) && trap 'rm -f \"$file\"' EXIT && '$<TARGET_FILE:sim>' --seed 11 --history \"$file\" && '$<TARGET_FILE:check_history>' \"$file\"")
-set_tests_properties(sim_history_test PROPERTIES TIMEOUT 120)
 
 # The mutation smoke test: the same simulator with some files of the product taken from copies with seeded bugs, of which one weakens a
 # quorum, and two put a whole cluster out of reach after everyday events. They must be killed, or the simulator has gone
@@ -76,20 +72,16 @@ foreach(canary_with_file ${canaries})
       ${CMAKE_CURRENT_SOURCE_DIR}/mutants/${canary}.txt
     COMMENT "Putting in the seeded bug ${canary}" VERBATIM)
   list(APPEND canary_files ${canary_folder}/${file})
-  add_test(NAME sim_canary_${canary}_test
-    COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py run --sim $<TARGET_FILE:sim_canary> --only ${canary}
-      --jobs 2 --max-seeds 20)
-  math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
-  set_tests_properties(sim_canary_${canary}_test PROPERTIES TIMEOUT ${timeout} PROCESSORS 2 COST 5000  # beside sim_test
-    ENVIRONMENT JANGADA_TIMEOUT_FACTOR=${JANGADA_TIMEOUT_FACTOR})
+  set(hunt python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py run --sim $<TARGET_FILE:sim_canary> --only ${canary}
+    --jobs 1 --max-seeds 100 --cpu-seconds inf)
+  jangada_command_test(sim_canary_${canary}_test COMMAND ${hunt} --calm-seeds 0 LABELS slow)
+  # This one also checks that worlds without faults pass with the bug.
+  jangada_command_test(sim_canary_${canary}_calm_test COMMAND ${hunt} LABELS extended)
 endforeach()
 add_executable(sim_canary ${canary_files} $<TARGET_OBJECTS:jangada_sim_main>)
 target_link_libraries(sim_canary PRIVATE jangada_options jangada_sim)
+jangada_cold(sim_canary jangada_std_headers)
+add_dependencies(default_tests sim sim_canary)
 
 # Every seeded bug still has its place in the product.
-add_test(NAME mutants_apply_test COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py check)
-set_tests_properties(mutants_apply_test PROPERTIES TIMEOUT 60)
-
-get_property(sim_tests DIRECTORY PROPERTY TESTS)
-list(FILTER sim_tests INCLUDE REGEX "^sim_")
-set_tests_properties(${sim_tests} PROPERTIES LABELS slow)
+jangada_command_test(mutants_apply_test COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py check)

@@ -16,9 +16,6 @@
 
 namespace jangada::storage {
 
-inline constexpr GroupId kGroup{7};
-inline constexpr GroupId kOther{8};
-
 /// One store on one disk; Restart closes it and opens it again.
 class Subject {
  public:

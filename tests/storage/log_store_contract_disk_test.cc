@@ -15,7 +15,6 @@ namespace jangada::storage {
 namespace {
 
 constexpr int kDiskMiB = 96;
-constexpr int64_t kMiB = 1 << 20;
 constexpr size_t kRecordBytes = 300'000;
 constexpr std::chrono::seconds kPatience{60};
 

@@ -10,8 +10,6 @@
 namespace jangada::storage {
 namespace {
 
-constexpr GroupId kGroup{7};
-
 class MemLogStoreFaults : public ::testing::Test {
  protected:
   /// Starts an append; the answer, once there is one, is in the optional.

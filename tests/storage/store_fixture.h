@@ -16,6 +16,10 @@
 
 namespace jangada::storage {
 
+inline constexpr GroupId kGroup{7};
+inline constexpr GroupId kOther{8};
+inline constexpr int64_t kMiB = 1 << 20;
+
 /// The format of the real store in this run of a test: the newest, or JANGADA_STORE_FORMAT.
 inline uint32_t TestedFormat() {
   const char* const format = std::getenv("JANGADA_STORE_FORMAT");

@@ -1,1 +1,3 @@
-jangada_test(cluster_view_test SOURCES cluster_metadata_test.cc partition_leaders_test.cc topic_config_test.cc LIBS jangada_cluster)
+jangada_test(cluster_tests
+  SOURCES cluster_metadata_test.cc partition_leaders_test.cc topic_config_test.cc
+  LIBS jangada_cluster)

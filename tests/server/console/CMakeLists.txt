@@ -1,19 +1,12 @@
-jangada_test(console_access_test SOURCES access_test.cc sign_in_parts_test.cc LIBS jangada_console_access jangada_console_sessions)
+jangada_test(console_tests
+  SOURCES access_test.cc sign_in_parts_test.cc
+  LIBS jangada_console_access jangada_console_sessions)
 
-function(console_test name)
-  # Debian's own Python, which sees Debian's Selenium.
-  jangada_python_test(console_${name} FILE ${name}.py PYTHON /usr/bin/python3 TIMEOUT 400 LABELS integration)
-endfunction()
-
-console_test(api_test)
-console_test(decode_api_test)
-console_test(sign_in_test)
-if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)  # sanitizers see nothing of the page
-  console_test(backup_browser_test)
-  console_test(browser_test)
-  console_test(closed_browser_test)
-  console_test(compaction_browser_test)
-  console_test(decoding_browser_test)
-  console_test(mirror_browser_test)
-  console_test(sign_in_browser_test)
+jangada_python_test(console_api_test FILE api_test.py LABELS integration)
+jangada_python_test(console_decode_api_test FILE decode_api_test.py LABELS integration)
+jangada_python_test(console_sign_in_test FILE sign_in_test.py LABELS integration extended)
+if(NOT JANGADA_SANITIZED)  # sanitizers see nothing of the page
+  foreach(test backup_browser browser closed_browser compaction_browser decoding_browser mirror_browser sign_in_browser)
+    jangada_python_test(console_${test}_test FILE ${test}_test.py LABELS integration browser)
+  endforeach()
 endif()

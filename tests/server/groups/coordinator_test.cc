@@ -11,12 +11,11 @@
 #include "server/cluster/feature_level.h"
 #include "server/groups/consumer_protocol.h"
 #include "tests/seeds.h"
+#include "tests/server/groups/group_bench.h"
 #include "tests/server/groups/groups_cluster.h"
 
 namespace jangada::server::groups::testing {
 namespace {
-
-constexpr int64_t kSecond = GroupsCluster::kSecond;
 
 TEST(Coordinator, OffsetsAreKeptAndReadBack) {
   GroupsCluster cluster;

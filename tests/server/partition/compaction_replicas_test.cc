@@ -11,12 +11,11 @@ namespace jangada::testing {
 namespace {
 
 using Lines = CompactedCluster::Lines;
-constexpr int64_t kSecondUs = TestCluster::kSecond;
 
 TEST(CompactedReplicas, AnAbsentMemberHoldsBackTheHorizon) {
   CompactedCluster cluster;
   cluster.Write({"deleted=1", "kept=1"});
-  cluster.RunFor(kSecondUs);
+  cluster.RunFor(kSecond);
   cluster.Crash(3);
   cluster.Write({"deleted", "last=1"});
   cluster.Compact();
@@ -31,7 +30,7 @@ TEST(CompactedReplicas, AnAbsentMemberHoldsBackTheHorizon) {
 TEST(CompactedReplicas, OneThatWasRemovedAndComesBackWithItsLogStartsOver) {
   CompactedCluster cluster;
   cluster.Write({"deleted=1", "kept=1"});
-  cluster.RunFor(kSecondUs);
+  cluster.RunFor(kSecond);
   cluster.Crash(3);
   ASSERT_TRUE(cluster.ChangeMembership({1, 2}).ok());
   cluster.Write({"deleted", "last=1"});
@@ -40,7 +39,7 @@ TEST(CompactedReplicas, OneThatWasRemovedAndComesBackWithItsLogStartsOver) {
   ASSERT_EQ(cluster.Served(), (Lines{"1 kept=1", "3 last=1"}));
   cluster.Start(3);
   ASSERT_TRUE(cluster.ChangeMembership({1, 2}, {3}).ok());
-  cluster.RunFor(5 * kSecondUs);
+  cluster.RunFor(5 * kSecond);
   ASSERT_TRUE(cluster.ChangeMembership({1, 2, 3}).ok());
   cluster.ExpectAllServe({"1 kept=1", "3 last=1"});
 }
@@ -55,7 +54,7 @@ TEST(CompactedReplicas, AFollowerWhoseTailConflictsInsideAGapTakesTheRest) {
   for (int i = 2; i <= 3000; ++i) cluster.Write({"a=" + std::to_string(i)});
   cluster.Compact();
   cluster.Heal();
-  cluster.RunFor(5 * kSecondUs);
+  cluster.RunFor(5 * kSecond);
   cluster.ExpectAllServe({"2999 a=3000"});
   EXPECT_FALSE(lost->value_or(server::ProduceResult()).ok());
 }
@@ -112,10 +111,10 @@ TEST(CompactedReplicas, ACopyThatIsNotCleanRepairsNothing) {
   cluster.store(1).Rot(TestCluster::kGroup, thinned->index);
   cluster.Start(1);
   cluster.Scrub(1);
-  cluster.RunFor(10 * kSecondUs);
+  cluster.RunFor(10 * kSecond);
   EXPECT_EQ(cluster.store(1).rotten(TestCluster::kGroup), 1U);
   cluster.Heal();
-  cluster.RunFor(10 * kSecondUs);
+  cluster.RunFor(10 * kSecond);
   cluster.Lead(1);
   EXPECT_EQ(cluster.Served().front(), "1 kept=1");
 }
@@ -125,7 +124,7 @@ TEST(CompactedReplicas, OneThatIsHalfFilledCanBeRecoveredAlone) {
   options.max_append_bytes = 100;
   CompactedCluster cluster(options);
   cluster.Write({"first=1"});
-  cluster.RunFor(kSecondUs);
+  cluster.RunFor(kSecond);
   cluster.Crash(3);
   for (int i = 0; i < 20; ++i) cluster.Write({"a=2", std::to_string(i) + "=x"});
   cluster.Compact();
@@ -134,7 +133,7 @@ TEST(CompactedReplicas, OneThatIsHalfFilledCanBeRecoveredAlone) {
   ASSERT_TRUE(cluster.RunUntil([&] { return replica.log_end_offset() > 5; }));
   cluster.Crash(1);
   cluster.Crash(2);
-  cluster.RunFor(5 * kSecondUs);
+  cluster.RunFor(5 * kSecond);
   ASSERT_GT(replica.machine_applied(), replica.status().last.index);
   replica.ContinueAlone({.last = replica.status().last, .term = 100},
                         [](const Status& status) { EXPECT_TRUE(status.ok()); });

@@ -16,7 +16,6 @@ namespace jangada::testing {
 namespace {
 
 using Lines = CompactedCluster::Lines;
-constexpr int64_t kSecond = TestCluster::kSecond;
 
 TEST(Compaction, LeavesTheLastValuesAtTheirOffsets) {
   CompactedCluster cluster;

@@ -8,7 +8,6 @@ namespace {
 
 using Fetched = Result<server::FetchResult>;
 using FollowerAnswer = std::shared_ptr<std::optional<Fetched>>;
-constexpr int64_t kSecondUs = TestCluster::kSecond;
 
 class FollowerReadTest : public ::testing::Test {
  protected:
@@ -17,7 +16,7 @@ class FollowerReadTest : public ::testing::Test {
     leader_ = cluster_.Leader();
     follower_ = leader_ % 3 + 1;
     other_ = follower_ % 3 + 1;
-    cluster_.RunFor(kSecondUs);
+    cluster_.RunFor(kSecond);
   }
 
   FollowerAnswer Begin(int node, server::FetchRequest request) {
@@ -36,7 +35,7 @@ class FollowerReadTest : public ::testing::Test {
   FollowerAnswer Poll(int64_t offset) {
     return Begin(follower_, {.offset = offset,
                              .min_bytes = 1,
-                             .max_wait_us = 15 * kSecondUs,
+                             .max_wait_us = 15 * kSecond,
                              .follower_may_serve = true});
   }
   Fetched AskToBeSent(int64_t offset = 0) {
@@ -62,7 +61,7 @@ TEST_F(FollowerReadTest, WhatItHoldsIsNotServedBeforeItsCommit) {
   cluster_.Isolate(other_);
   cluster_.CutOneWay(follower_, leader_);
   cluster_.Append(leader_, BatchOf({"uncommitted"}));
-  cluster_.RunFor(kSecondUs / 10);
+  cluster_.RunFor(kSecond / 10);
   ASSERT_EQ(cluster_.partition(follower_).replica().log_end_offset(), 3);
   EXPECT_EQ(AtFollower(0)->batches.size(), 1U);
   EXPECT_TRUE(AtFollower(2)->batches.empty());
@@ -70,7 +69,7 @@ TEST_F(FollowerReadTest, WhatItHoldsIsNotServedBeforeItsCommit) {
 
 TEST_F(FollowerReadTest, NoOffsetIsOutOfRange) {
   cluster_.DeleteRecords(leader_, 1).value();
-  cluster_.RunFor(kSecondUs);
+  cluster_.RunFor(kSecond);
   for (const int64_t offset : {-1, 0, 3}) {
     EXPECT_EQ(AtFollower(offset).error().code, ErrorCode::kNotLeader) << offset;
     EXPECT_EQ(AskToBeSent(offset).error().code, ErrorCode::kOffsetOutOfRange) << offset;
@@ -100,14 +99,14 @@ TEST_F(FollowerReadTest, AFollowerWithReadersLearnsOfCommitsWithoutAHeartbeat) {
 TEST_F(FollowerReadTest, AFollowerThatIsCutOffEndsItsPollsAndGetsNoReaders) {
   const FollowerAnswer poll = Poll(2);
   cluster_.Isolate(follower_);
-  cluster_.RunFor(3 * kSecondUs);
+  cluster_.RunFor(3 * kSecond);
   EXPECT_TRUE(poll->has_value());
   EXPECT_EQ(AtFollower(0).error().code, ErrorCode::kNotLeader);
   EXPECT_EQ(cluster_.Leader(), leader_) << "it had sent no reader there";
   EXPECT_EQ(AskToBeSent()->read_from, std::nullopt);
   EXPECT_EQ(AskToBeSent()->batches.size(), 1U);
   cluster_.Heal();
-  cluster_.RunFor(3 * kSecondUs);
+  cluster_.RunFor(3 * kSecond);
   EXPECT_EQ(AskToBeSent()->read_from, NodeId(follower_));
   EXPECT_TRUE(AtFollower(0).ok());
 }
@@ -116,7 +115,7 @@ TEST_F(FollowerReadTest, TheLeaderChangesOnceWhenAFollowerWithReadersDies) {
   ASSERT_EQ(AskToBeSent()->read_from, NodeId(follower_));
   const raft::Term term = cluster_.partition(leader_).replica().status().term;
   cluster_.Crash(follower_);
-  cluster_.RunFor(20 * kSecondUs);
+  cluster_.RunFor(20 * kSecond);
   EXPECT_EQ(cluster_.Leader(), other_);
   EXPECT_EQ(cluster_.partition(other_).replica().status().term, term + 1);
 }
@@ -124,7 +123,7 @@ TEST_F(FollowerReadTest, TheLeaderChangesOnceWhenAFollowerWithReadersDies) {
 TEST_F(FollowerReadTest, AFollowerThatAnswersAndFallsBehindGetsNoReaders) {
   cluster_.store(follower_).SetFull(true);
   cluster_.Produce(BatchOf({"c"})).value();
-  cluster_.RunFor(4 * kSecondUs);
+  cluster_.RunFor(4 * kSecond);
   ASSERT_EQ(cluster_.partition(follower_).high_watermark(), 2);
   EXPECT_EQ(AskToBeSent()->read_from, std::nullopt);
 }
@@ -139,7 +138,7 @@ TEST_F(FollowerReadTest, AFollowerThatIsRepairedSendsReadersOn) {
   ASSERT_TRUE(replica.vitals().repairing);
   EXPECT_EQ(AtFollower(0).error().code, ErrorCode::kNotLeader);
   cluster_.Heal();
-  cluster_.RunFor(5 * kSecondUs);
+  cluster_.RunFor(5 * kSecond);
   EXPECT_EQ(AtFollower(0).value().batches.size(), 1U);
 }
 

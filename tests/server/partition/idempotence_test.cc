@@ -8,7 +8,6 @@ namespace jangada::testing {
 namespace {
 
 using Values = std::vector<std::string>;
-constexpr int64_t kSecond = TestCluster::kSecond;
 constexpr int64_t kProducer = 5;
 
 Bytes Nth(int32_t sequence) {

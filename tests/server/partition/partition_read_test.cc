@@ -6,7 +6,6 @@
 namespace jangada::testing {
 namespace {
 
-constexpr int64_t kSecond = TestCluster::kSecond;
 using Answer = std::shared_ptr<std::optional<Result<server::FetchResult>>>;
 
 Answer BeginRead(TestCluster* cluster, int node, server::FetchRequest request) {

@@ -5,12 +5,12 @@
 #include <gtest/gtest.h>
 
 #include "tests/server/partition/test_cluster.h"
+#include "tests/server/replication/big_records.h"
 
 namespace jangada::testing {
 namespace {
 
 using Values = std::vector<std::string>;
-constexpr int64_t kSecond = TestCluster::kSecond;
 
 /// Produces "0", "1", ... and CHECKs that they get the offsets that follow.
 void ProduceNumbers(TestCluster* cluster, int from, int to) {
@@ -23,10 +23,6 @@ Values Numbers(int from, int to) {
   Values values;
   for (int i = from; i < to; ++i) values.push_back(std::to_string(i));
   return values;
-}
-
-void AwaitConvergence(TestCluster* cluster) {
-  ASSERT_TRUE(cluster->RunUntil([&] { return cluster->Converged(); }));
 }
 
 TEST(PartitionTest, OneNodeCommitsAndServesRecords) {

@@ -7,10 +7,9 @@ namespace jangada::testing {
 namespace {
 
 using Values = std::vector<std::string>;
-constexpr int64_t kSecond = TestCluster::kSecond;
 constexpr size_t kBatchBytes = 1000;
 
-Bytes Nth(int i) { return BatchOf({std::to_string(i) + std::string(kBatchBytes, '.')}); }
+Bytes NthLargeBatch(int i) { return BatchOf({std::to_string(i) + std::string(kBatchBytes, '.')}); }
 
 /// The numbers of the records that the leader serves.
 std::vector<int> Served(TestCluster* cluster) {
@@ -36,7 +35,7 @@ TEST(PartitionWaitingTest, MoreThanMayWaitForCommitmentIsTakenInItsOrder) {
   const int leader = cluster.AwaitLeader();
   std::vector<TestCluster::Produced> answers;
   for (int i = 0; i < 50; ++i) {
-    answers.push_back(cluster.Append(leader, Nth(i)));
+    answers.push_back(cluster.Append(leader, NthLargeBatch(i)));
     if (i % 10 == 9) cluster.RunFor(1'000);  // others come while the first are committed
   }
   ASSERT_TRUE(cluster.RunUntil([&] { return answers.back()->has_value(); }));
@@ -51,9 +50,9 @@ TEST(PartitionWaitingTest, WhoseTimeEndsWhileItWaitsIsSurelyNotWritten) {
   TestCluster cluster({.max_uncommitted_bytes = kBatchBytes});
   const int leader = cluster.AwaitLeader();
   cluster.Isolate(leader);
-  const auto proposed = cluster.Append(leader, Within(kSecond / 10, Nth(0)));
-  const auto waits = cluster.Append(leader, Within(kSecond / 10, Nth(9)));
-  const auto patient = cluster.Append(leader, Within(60 * kSecond, Nth(1)));
+  const auto proposed = cluster.Append(leader, Within(kSecond / 10, NthLargeBatch(0)));
+  const auto waits = cluster.Append(leader, Within(kSecond / 10, NthLargeBatch(9)));
+  const auto patient = cluster.Append(leader, Within(60 * kSecond, NthLargeBatch(1)));
   ASSERT_TRUE(
       cluster.RunUntil([&] { return waits->has_value() && proposed->has_value(); }, kSecond / 5));
   EXPECT_EQ((**proposed).error().code, ErrorCode::kTimeout);
@@ -69,8 +68,8 @@ TEST(PartitionWaitingTest, WhatWaitsWhenTheLeadershipIsLostIsSurelyNotWritten) {
   TestCluster cluster({.max_uncommitted_bytes = kBatchBytes});
   const int leader = cluster.AwaitLeader();
   cluster.Isolate(leader);
-  const auto proposed = cluster.Append(leader, Nth(0));
-  const auto waits = cluster.Append(leader, Nth(1));
+  const auto proposed = cluster.Append(leader, NthLargeBatch(0));
+  const auto waits = cluster.Append(leader, NthLargeBatch(1));
   cluster.AwaitLeader(leader);
   ASSERT_TRUE(cluster.RunUntil([&] { return waits->has_value(); }));
   EXPECT_EQ((**waits).error().code, ErrorCode::kNotLeader);
@@ -83,7 +82,7 @@ TEST(PartitionWaitingTest, WhatWaitsIsBounded) {
   TestCluster cluster({.max_uncommitted_bytes = kBatchBytes, .max_waiting_bytes = 3 * kBatchBytes});
   const int leader = cluster.AwaitLeader();
   std::vector<TestCluster::Produced> answers;
-  for (int i = 0; i < 5; ++i) answers.push_back(cluster.Append(leader, Nth(i)));
+  for (int i = 0; i < 5; ++i) answers.push_back(cluster.Append(leader, NthLargeBatch(i)));
   ASSERT_TRUE(answers[4]->has_value());
   EXPECT_EQ((**answers[4]).error().code, ErrorCode::kThrottled);
   ASSERT_TRUE(cluster.RunUntil([&] { return answers[3]->has_value() || answers[2]->has_value(); }));
@@ -97,11 +96,11 @@ TEST(PartitionWaitingTest, AbandonedBatchIsNotAppendedAnyMore) {
   TestCluster cluster({.max_uncommitted_bytes = kBatchBytes});
   const int leader = cluster.AwaitLeader();
   const auto abandoned = std::make_shared<CancellationToken>();
-  const auto first = cluster.Append(leader, Nth(0));
-  server::ProduceRequest request = Within(60 * kSecond, Nth(9));
+  const auto first = cluster.Append(leader, NthLargeBatch(0));
+  server::ProduceRequest request = Within(60 * kSecond, NthLargeBatch(9));
   request.abandoned = abandoned;
   const auto waits = cluster.Append(leader, request);
-  const auto other = cluster.Append(leader, Nth(1));
+  const auto other = cluster.Append(leader, NthLargeBatch(1));
   abandoned->Cancel();
   ASSERT_TRUE(cluster.RunUntil([&] { return waits->has_value() && other->has_value(); }));
   EXPECT_EQ((**waits).error().code, ErrorCode::kUnavailable);
@@ -113,8 +112,8 @@ TEST(PartitionWaitingTest, DuplicateOfWhatIsInTheLogWaitsForNobody) {
   cluster.Produce(BatchFrom(5, 0, 0, {"0"})).value();
   const int leader = cluster.Leader();
   cluster.Isolate(leader);
-  const auto proposed = cluster.Append(leader, Nth(1));
-  const auto waits = cluster.Append(leader, Nth(2));
+  const auto proposed = cluster.Append(leader, NthLargeBatch(1));
+  const auto waits = cluster.Append(leader, NthLargeBatch(2));
   const auto again = cluster.Append(leader, BatchFrom(5, 0, 0, {"0"}));
   cluster.RunFor(1'000);  // for the comparison
   ASSERT_TRUE(again->has_value());

@@ -9,8 +9,6 @@
 namespace jangada::testing {
 namespace {
 
-constexpr int64_t kSecond = TestCluster::kSecond;
-
 class RetentionStampsTest : public ::testing::Test {
  protected:
   static server::TopicConfig AnyStampForAMinute() {

@@ -174,4 +174,6 @@ Bytes BatchOf(const std::vector<std::string>& values, int64_t timestamp_ms = 100
 Bytes BatchFrom(int64_t producer_id, int16_t epoch, int32_t sequence,
                 const std::vector<std::string>& values);
 
+inline constexpr int64_t kSecond = TestCluster::kSecond;
+
 }  // namespace jangada::testing

@@ -23,8 +23,6 @@
 namespace jangada::server {
 namespace {
 
-constexpr GroupId kGroup{7};
-
 int ConnectTo(uint16_t port) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};

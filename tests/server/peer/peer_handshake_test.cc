@@ -16,8 +16,6 @@ namespace {
 using std::chrono::milliseconds;
 using testing::HasSubstr;
 
-constexpr GroupId kGroup{7};
-
 bool WaitForRefusal(TestNode& node) {
   return node.sink.WaitFor([](const auto& seen) { return !seen.refusals.empty(); });
 }

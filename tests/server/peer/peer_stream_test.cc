@@ -21,8 +21,6 @@
 namespace jangada::server {
 namespace {
 
-constexpr GroupId kGroup{7};
-
 void SendAppend(TestNode& from, int to, raft::Index index, size_t bytes, GroupId group = kGroup) {
   from.transport->Send(group, MessageTo(to, 1, AppendOf(index, bytes)));
   from.transport->Flush();

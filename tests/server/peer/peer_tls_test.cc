@@ -14,8 +14,6 @@
 namespace jangada::server {
 namespace {
 
-constexpr GroupId kGroup{7};
-
 std::unique_ptr<GrpcTls> NodeTls(const std::string& folder) {
   namespace cert = client::cert;
   const cert::Identity authority = cert::MakeAuthority().value();

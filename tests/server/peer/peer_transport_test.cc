@@ -22,8 +22,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr GroupId kGroup{7};
-
 TEST(PeerTransportTest, DeliversBothWaysInOrderPerConnectionClass) {
   TestNode a(1), b(2);
   ConnectAll({&a, &b});

@@ -9,6 +9,8 @@
 
 namespace jangada::server {
 
+inline constexpr GroupId kGroup{7};
+
 template <class Body>
 raft::Message MessageTo(int to, raft::Term term, Body body, int from = 1) {
   return {.from = NodeId(from), .to = NodeId(to), .term = term, .body = std::move(body)};

@@ -17,11 +17,10 @@ using server::HeartbeatBatch;
 using server::HeartbeatSign;
 using server::HeartbeatState;
 
-constexpr int64_t kSecond = TestCluster::kSecond;
 constexpr int64_t kInterval = 250'000;
 constexpr NodeId kLeader{1};
 constexpr NodeId kFollower{2};
-constexpr GroupId kGroup{7};
+constexpr GroupId kIdleGroup{7};
 constexpr raft::Term kTerm = 3;
 constexpr raft::Index kCommit = 20;
 
@@ -74,21 +73,21 @@ class BatchedHeartbeatsTest : public ::testing::Test {
   void Connect() {
     leader->other = follower.get();
     follower->other = leader.get();
-    leader->batched_heartbeats.Join(kGroup, leader->member);
-    follower->batched_heartbeats.Join(kGroup, follower->member);
+    leader->batched_heartbeats.Join(kIdleGroup, leader->member);
+    follower->batched_heartbeats.Join(kIdleGroup, follower->member);
     Change(*leader, Leading());
     Change(*follower, Following());
   }
-  void Change(End& end, const HeartbeatState& heartbeat_state, GroupId group = kGroup) {
+  void Change(End& end, const HeartbeatState& heartbeat_state, GroupId group = kIdleGroup) {
     end.member.heartbeat_state = heartbeat_state;
     end.batched_heartbeats.NoteChange(group);
   }
   bool LeaderIsHeard(raft::Term term = kTerm) {
-    const auto sign = follower->batched_heartbeats.FromLeader(kGroup, kLeader, term);
+    const auto sign = follower->batched_heartbeats.FromLeader(kIdleGroup, kLeader, term);
     return sign && sign->fresh;
   }
   bool FollowerIsHeard(raft::Index commit = kCommit, raft::Term term = kTerm) {
-    const auto sign = leader->batched_heartbeats.FromFollower(kGroup, kFollower, term, commit);
+    const auto sign = leader->batched_heartbeats.FromFollower(kIdleGroup, kFollower, term, commit);
     return sign && sign->fresh;
   }
   void Run(int intervals) { world.RunFor(intervals * kInterval); }
@@ -120,7 +119,7 @@ TEST_F(BatchedHeartbeatsTest, WhatIsSaidHoldsForItsTermAndCommitIndexOnly) {
   EXPECT_FALSE(FollowerIsHeard(kCommit, kTerm - 1));
   EXPECT_FALSE(follower->batched_heartbeats.FromLeader(GroupId(8), kLeader, kTerm).has_value());
   EXPECT_FALSE(
-      follower->batched_heartbeats.FromFollower(kGroup, kLeader, kTerm, kCommit).has_value());
+      follower->batched_heartbeats.FromFollower(kIdleGroup, kLeader, kTerm, kCommit).has_value());
 }
 
 TEST_F(BatchedHeartbeatsTest, ChangeIsToldWithTheNextHeartbeatBatchAndWakesThePeersReplica) {
@@ -138,13 +137,13 @@ TEST_F(BatchedHeartbeatsTest, ChangeIsToldWithTheNextHeartbeatBatchAndWakesThePe
 
 TEST_F(BatchedHeartbeatsTest, ReplicaThatLeavesIsVouchedForNoLonger) {
   Run(3);
-  leader->batched_heartbeats.Leave(kGroup, leader->member);
+  leader->batched_heartbeats.Leave(kIdleGroup, leader->member);
   Run(1);
-  EXPECT_FALSE(follower->batched_heartbeats.FromLeader(kGroup, kLeader, kTerm).has_value());
+  EXPECT_FALSE(follower->batched_heartbeats.FromLeader(kIdleGroup, kLeader, kTerm).has_value());
   Change(*follower, {});
   Run(1);
   EXPECT_FALSE(
-      leader->batched_heartbeats.FromFollower(kGroup, kFollower, kTerm, kCommit).has_value());
+      leader->batched_heartbeats.FromFollower(kIdleGroup, kFollower, kTerm, kCommit).has_value());
   leader->sent.clear();
   follower->sent.clear();
   Run(5);
@@ -156,11 +155,11 @@ TEST_F(BatchedHeartbeatsTest, AReplicaThatGoesLateTakesNothingFromItsSuccessor) 
   Run(3);
   FakeMember successor;
   successor.heartbeat_state = Leading(kTerm + 1);
-  leader->batched_heartbeats.Join(kGroup, successor);
-  leader->batched_heartbeats.Leave(kGroup, leader->member);
+  leader->batched_heartbeats.Join(kIdleGroup, successor);
+  leader->batched_heartbeats.Leave(kIdleGroup, leader->member);
   Run(2);
   EXPECT_TRUE(LeaderIsHeard(kTerm + 1));
-  leader->batched_heartbeats.Leave(kGroup, successor);
+  leader->batched_heartbeats.Leave(kIdleGroup, successor);
 }
 
 TEST_F(BatchedHeartbeatsTest, SilenceWakesTheReplicasThatRestedOnIt) {
@@ -186,7 +185,7 @@ TEST_F(BatchedHeartbeatsTest, LostHeartbeatBatchIsNoticedAndTheListsAreToldAnew)
   };
   Run(2);
   ASSERT_TRUE(lost);
-  EXPECT_FALSE(follower->batched_heartbeats.FromLeader(kGroup, kLeader, kTerm).has_value())
+  EXPECT_FALSE(follower->batched_heartbeats.FromLeader(kIdleGroup, kLeader, kTerm).has_value())
       << "a pulse is missing: what was said before it means nothing";
   Run(2);
   EXPECT_TRUE(LeaderIsHeard(kTerm + 1));
@@ -206,7 +205,7 @@ TEST_F(BatchedHeartbeatsTest, NodeThatStartsAnewIsHeardAnew) {
   Run(3);
   EXPECT_FALSE(FollowerIsHeard());
   EXPECT_FALSE(LeaderIsHeard()) << "it lacks what was said before it started";
-  follower->batched_heartbeats.Join(kGroup, follower->member);
+  follower->batched_heartbeats.Join(kIdleGroup, follower->member);
   Change(*follower, Following());
   Run(4);
   EXPECT_TRUE(LeaderIsHeard());

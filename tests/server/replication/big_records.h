@@ -13,7 +13,6 @@
 namespace jangada::testing {
 
 using Values = std::vector<std::string>;
-inline constexpr int64_t kSecond = TestCluster::kSecond;
 
 /// Until the replica is told that it holds what it may once have held.
 inline void AwaitWhole(TestCluster* cluster, int node) {

@@ -13,7 +13,6 @@ namespace jangada::testing {
 namespace {
 
 using Values = std::vector<std::string>;
-constexpr int64_t kSecond = TestCluster::kSecond;
 constexpr int kNodes = 4;
 constexpr int64_t kProducer = 5;
 

@@ -1,2 +1,3 @@
-jangada_test(security_unit_test SOURCES acl_test.cc authentication_test.cc security_test.cc verifier_test.cc
+jangada_test(security_tests
+  SOURCES acl_test.cc authentication_test.cc security_test.cc verifier_test.cc
   LIBS jangada_security nlohmann_json::nlohmann_json PkgConfig::CJOSE)

@@ -10,7 +10,6 @@
 namespace jangada::storage {
 namespace {
 
-constexpr int64_t kMiB = 1 << 20;
 constexpr int64_t kGiB = 1 << 30;
 
 TEST(DiskSpaceTest, AFileSystemThatReportsNoSizeIsNotFull) {

@@ -380,5 +380,6 @@ int main(int argc, char** argv) {
     return jangada::storage::RunChild(argv[2], argv[3], std::atoi(argv[4]));
   }
   ::testing::InitGoogleTest(&argc, argv);
+  jangada::EnterOwnMountNamespace();
   return RUN_ALL_TESTS();
 }

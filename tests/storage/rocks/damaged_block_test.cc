@@ -14,7 +14,7 @@ namespace {
 constexpr GroupId kBefore{3};
 constexpr GroupId kAlone{4};
 constexpr GroupId kIdle{5};
-constexpr GroupId kCompacted{6};
+constexpr GroupId kWithGaps{6};
 constexpr GroupId kBehind{7};
 constexpr raft::Index kOlderRows = 10;
 
@@ -24,7 +24,7 @@ class SpanningBlock : public ::testing::Test {
   SpanningBlock() {
     for (raft::Index index = 1; index <= kOlderRows; ++index) {
       Put(kIdle, index, "idle");
-      Put(kCompacted, index, "old");
+      Put(kWithGaps, index, "old");
     }
     EXPECT_TRUE(db_.Flush().ok());
     for (raft::Index index = 1; index <= 3; ++index) {
@@ -32,8 +32,8 @@ class SpanningBlock : public ::testing::Test {
       Put(kBehind, index, "behind");
     }
     Put(kAlone, 1000, std::string(72, '\xff'));  // as in a batch without a producer id
-    Put(kCompacted, 2, "thinned");
-    Put(kCompacted, kOlderRows + 1, "new");
+    Put(kWithGaps, 2, "thinned");
+    Put(kWithGaps, kOlderRows + 1, "new");
   }
 
   void Put(GroupId group, raft::Index index, const std::string& payload) {
@@ -99,7 +99,7 @@ class SpanningBlock : public ::testing::Test {
     };
     return std::ranges::count_if(written_, is_lost);
   }
-  size_t CountLostOfCompacted() const { return CountLost(kCompacted, rewritten_); }
+  size_t CountLostOfCompacted() const { return CountLost(kWithGaps, rewritten_); }
 
   const TempFolder folder_;
   const RocksOpened opened_ = Open();
@@ -124,11 +124,11 @@ TEST_F(SpanningBlock, CostsOneRowAtMostWhereverItIsHit) {
 TEST_F(SpanningBlock, BringsBackNoRowThatItsTableHasDeleted) {
   rewritten_ = {2, 5};
   for (const raft::Index index : {4, 5}) {
-    ASSERT_TRUE(db_.db->Delete({}, db_.entries, EntryKey(kCompacted, index)).ok());
-    written_.erase({kCompacted, index});
+    ASSERT_TRUE(db_.db->Delete({}, db_.entries, EntryKey(kWithGaps, index)).ok());
+    written_.erase({kWithGaps, index});
   }
   // As a truncation does it, which is no rewrite.
-  ASSERT_TRUE(db_.db->DeleteRange({}, db_.entries, EntryKey(kIdle, 9), GroupKey(kCompacted)).ok());
+  ASSERT_TRUE(db_.db->DeleteRange({}, db_.entries, EntryKey(kIdle, 9), GroupKey(kWithGaps)).ok());
   written_.erase({kIdle, 9});
   written_.erase({kIdle, 10});
   EXPECT_EQ(Sweep().most_of_idle, 0U);

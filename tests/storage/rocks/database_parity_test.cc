@@ -20,8 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr GroupId kGroup{7};
-constexpr raft::Index kLast = 2000;
+constexpr raft::Index kLastWithParity = 2000;
 constexpr raft::HardState kVote{3, NodeId(2)};
 
 class DatabaseWithParity : public ::testing::Test {
@@ -53,9 +52,9 @@ class DatabaseWithParity : public ::testing::Test {
     ASSERT_TRUE(state.ok());
     EXPECT_FALSE(state->damaged);
     EXPECT_EQ(state->hard_state, kVote);
-    const auto read = running.call().Read(kGroup, {1, kLast});
+    const auto read = running.call().Read(kGroup, {1, kLastWithParity});
     EXPECT_TRUE(read.ok() && *read == entries_);
-    EXPECT_TRUE(running.call().ReadOffset(kGroup, 700, kLast).ok());
+    EXPECT_TRUE(running.call().ReadOffset(kGroup, 700, kLastWithParity).ok());
   }
 
   /// RocksDB may have compacted a table away.
@@ -93,7 +92,7 @@ class DatabaseWithParity : public ::testing::Test {
   const TempFolder folder_;
   RocksOptions options_ = SmallOptions(folder_.path());
   const fs::path database_ = fs::path(options_.path) / "db";
-  const std::vector<raft::Entry> entries_ = MakeEntries(1, kLast, 3, 0);
+  const std::vector<raft::Entry> entries_ = MakeEntries(1, kLastWithParity, 3, 0);
 };
 
 TEST_F(DatabaseWithParity, ABitInAnyFileOfAStoppedStoreCostsNothing) {
@@ -133,7 +132,8 @@ TEST_F(DatabaseWithParity, DamageBeyondParityStopsCompactionsUntilTheNextStartAn
     FlipInEntry(folder_.path(), entries_[1000]);
     EXPECT_FALSE(TrimAndErase(running).ok());
     EXPECT_TRUE(running.store().cannot_compact());
-    for (raft::Index index = kLast + 1; index <= kLast + 40; ++index) {  // each adds a table
+    for (raft::Index index = kLastWithParity + 1; index <= kLastWithParity + 40;
+         ++index) {  // each adds a table
       const auto offset = static_cast<int64_t>(index - 1);
       ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(index, index, 3, offset)).ok());
       ASSERT_EQ(ScrubFile(running, 0).damaged, 0U);
@@ -142,7 +142,7 @@ TEST_F(DatabaseWithParity, DamageBeyondParityStopsCompactionsUntilTheNextStartAn
   RunningStore running(options_);
   EXPECT_TRUE(running.call().Replace(kGroup, {entries_[1000]}).ok());
   EXPECT_TRUE(running.call().EraseDeleted().ok());
-  EXPECT_EQ(running.call().Read(kGroup, {10, kLast + 40})->size(), kLast + 31);
+  EXPECT_EQ(running.call().Read(kGroup, {10, kLastWithParity + 40})->size(), kLastWithParity + 31);
 }
 
 TEST_F(DatabaseWithParity, AScrubWritesTablesAgainWhoseDamageRocksDbHasNotMet) {
@@ -218,7 +218,10 @@ TEST_F(DatabaseWithParity, AManifestBeyondItsParityIsWrittenAgainFromMemory) {
 TEST_F(DatabaseWithParity, AScrubWritesTheMarkOfSyncedWritesAgain) {
   const std::string path = options_.path + "/synced";
   RunningStore running(options_);
-  ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(kLast + 1, kLast + 1, 3, kLast)).ok());
+  ASSERT_TRUE(
+      running.call()
+          .Append(kGroup, MakeEntries(kLastWithParity + 1, kLastWithParity + 1, 3, kLastWithParity))
+          .ok());
   EXPECT_EQ(ScrubFile(running, 0).mended, 0U);
   const uint64_t noted = SyncedMark::Open(path)->noted();
 
@@ -229,7 +232,10 @@ TEST_F(DatabaseWithParity, AScrubWritesTheMarkOfSyncedWritesAgain) {
   fs::remove(path);
   EXPECT_EQ(std::ranges::count(running.store().MissingFiles(), path), 1);
   EXPECT_EQ(ScrubFile(running, 0).mended, 1U);
-  ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(kLast + 2, kLast + 2, 3, kLast + 1)).ok());
+  ASSERT_TRUE(running.call()
+                  .Append(kGroup, MakeEntries(kLastWithParity + 2, kLastWithParity + 2, 3,
+                                              kLastWithParity + 1))
+                  .ok());
   EXPECT_GT(SyncedMark::Open(path)->noted(), noted);
 }
 
@@ -262,7 +268,8 @@ TEST_F(DatabaseWithParity, ParityGoesWithItsFile) {
 }
 
 TEST_F(DatabaseWithParity, AStoreThatWasFlushedAtItsStopNeedsNoFrame) {
-  const std::vector<raft::Entry> newest = MakeEntries(kLast + 1, kLast + 1, 3, kLast);
+  const std::vector<raft::Entry> newest =
+      MakeEntries(kLastWithParity + 1, kLastWithParity + 1, 3, kLastWithParity);
   {
     RunningStore running(options_);
     ASSERT_TRUE(running.call().Append(kGroup, newest).ok());
@@ -273,7 +280,8 @@ TEST_F(DatabaseWithParity, AStoreThatWasFlushedAtItsStopNeedsNoFrame) {
   FlipBit(segments.back(), 8 * 20);
   RunningStore running(options_);
   ExpectWhole(running);
-  EXPECT_EQ(running.call().Read(kGroup, {kLast + 1, kLast + 1}).value(), newest);
+  EXPECT_EQ(running.call().Read(kGroup, {kLastWithParity + 1, kLastWithParity + 1}).value(),
+            newest);
 }
 
 }  // namespace

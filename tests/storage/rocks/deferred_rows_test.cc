@@ -20,8 +20,6 @@
 namespace jangada::storage {
 namespace {
 
-constexpr GroupId kGroup{7};
-
 RocksDb OpenIn(const TempFolder& folder) {
   const RocksOptions options = SmallOptions(folder.path());
   std::filesystem::create_directories(options.path);

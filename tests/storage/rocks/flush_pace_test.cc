@@ -11,7 +11,6 @@
 namespace jangada::storage {
 namespace {
 
-constexpr size_t kMiB = 1 << 20;
 constexpr int64_t kSecondUs = 1'000'000;
 
 TEST(FlushPaceTest, ABufferIsWrittenOutInHalfTheTimeInWhichItFilled) {
@@ -39,7 +38,7 @@ TEST(FlushPaceTest, OpeningAStoreIsUnhinderedAndWorkSetsThePace) {
   const RocksDb store = OpenRocksDb(options, true).value().db;
   const rocksdb::RateLimiter& limiter = *store.db->GetDBOptions().rate_limiter;
   const int64_t at_first = limiter.GetBytesPerSecond();
-  EXPECT_GE(at_first, 1000 * static_cast<int64_t>(kMiB));
+  EXPECT_GE(at_first, 1000 * kMiB);
   for (int row = 0; row < 20; ++row) {
     rocksdb::WriteBatch batch;
     batch.Put(store.entries, std::to_string(row), std::string(options.write_buffer_bytes / 4, 'x'));

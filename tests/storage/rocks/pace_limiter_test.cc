@@ -8,13 +8,14 @@
 #include <thread>
 #include <vector>
 
+#include "tests/storage/store_fixture.h"
+
 namespace jangada::storage {
 namespace {
 
 using rocksdb::Env;
 using std::chrono::steady_clock;
 
-constexpr int64_t kMiB = 1 << 20;
 constexpr int64_t kSecondNs = 1'000'000'000;
 
 TEST(PaceLimiterTest, NothingIsWrittenFasterThanThePace) {

@@ -17,9 +17,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr GroupId kGroup{7};
-constexpr raft::Term kTerm = 3;
-constexpr raft::Index kLast = 40;
+constexpr raft::Term kReadTerm = 3;
+constexpr raft::Index kLastRead = 40;
 
 /// Counts the reads and lets those of a range fail.
 class FailingReads {
@@ -124,11 +123,11 @@ class Opened {
     if (!store_.ok()) return store_.error();
     Caller call(**store_, shard_);
     TRY((*store_)->Load());
-    for (raft::Index index = 1; index <= kLast; index += 3) {
+    for (raft::Index index = 1; index <= kLastRead; index += 3) {
       TRY(call.Read(kGroup, {index, index}));
-      TRY(call.ReadOffset(kGroup, static_cast<int64_t>(index) - 1, kLast));
+      TRY(call.ReadOffset(kGroup, static_cast<int64_t>(index) - 1, kLastRead));
     }
-    return call.Append(kGroup, {entries.begin() + kLast - 5, entries.end()});
+    return call.Append(kGroup, {entries.begin() + kLastRead - 5, entries.end()});
   }
   Caller call() { return Caller(**store_, shard_); }
   const Result<std::unique_ptr<RocksLogStore>>& store() const { return store_; }
@@ -144,14 +143,14 @@ class ReadErrors : public ::testing::Test {
  protected:
   ReadErrors()
       : files_(rocksdb::NewCompositeEnv(std::make_shared<FaultyFiles>(fault_))),
-        entries_(MakeEntries(1, kLast, kTerm, 0, 1, 8000)) {
+        entries_(MakeEntries(1, kLastRead, kReadTerm, 0, 1, 8000)) {
     for (int life = 0; life < 2; ++life) {
       RunningStore running(SmallOptions(master_.path()));
       const size_t half = entries_.size() / 2;
       const auto from = entries_.begin() + static_cast<std::ptrdiff_t>(life * half);
       EXPECT_TRUE(running.call().Append(kGroup, {from, from + half}).ok());
       GroupWrite vote{kGroup};
-      vote.hard_state = raft::HardState{kTerm, NodeId(1)};
+      vote.hard_state = raft::HardState{kReadTerm, NodeId(1)};
       EXPECT_TRUE(running.call().Persist(std::move(vote)).ok());
     }
   }
@@ -181,8 +180,8 @@ class ReadErrors : public ::testing::Test {
     const auto states = (*store.store())->Load();
     ASSERT_EQ(states->size(), 1U);
     EXPECT_FALSE(states->front().damaged);
-    EXPECT_EQ(states->front().hard_state, (raft::HardState{kTerm, NodeId(1)}));
-    const auto all = store.call().Read(kGroup, {1, kLast});
+    EXPECT_EQ(states->front().hard_state, (raft::HardState{kReadTerm, NodeId(1)}));
+    const auto all = store.call().Read(kGroup, {1, kLastRead});
     ASSERT_TRUE(all.ok()) << all.error().message;
     EXPECT_EQ(*all, entries_);
   }
@@ -226,10 +225,10 @@ TEST_F(ReadErrors, WhereAnEntryIsDamagedNothingElseIsLostBecauseOfThem) {
     ASSERT_TRUE(sound.ok()) << sound.error().message;
     EXPECT_TRUE(
         std::equal(sound->begin(), sound->end(), entries_.begin(), entries_.begin() + kBad - 1));
-    const auto bad = store.call().Read(kGroup, {kBad, kLast});
+    const auto bad = store.call().Read(kGroup, {kBad, kLastRead});
     EXPECT_FALSE(bad.ok());
     EXPECT_EQ(store.call().Verify(kGroup)->damaged, 1U);
-    EXPECT_EQ(store.call().Reload(kGroup)->last.index, kLast);
+    EXPECT_EQ(store.call().Reload(kGroup)->last.index, kLastRead);
   }
 }
 

@@ -12,8 +12,6 @@
 namespace jangada::storage {
 namespace {
 
-constexpr GroupId kGroup{7};
-
 /// `scripts/measure.sh start` measures how long this takes.
 TEST(RocksLogStore, AThousandGroupsLoadAtOnce) {
   constexpr uint64_t kGroups = 1000;

@@ -24,8 +24,8 @@ constexpr int64_t kEntryBytes = 60'000;
 constexpr int64_t kSegmentBytes = 256 << 10;
 constexpr int64_t kNeverUs = 3'600'000'000;
 
-std::vector<raft::Entry> Entries(raft::Index first, raft::Index last, raft::Term term = 1,
-                                 size_t bytes = kEntryBytes) {
+std::vector<raft::Entry> SegmentEntries(raft::Index first, raft::Index last, raft::Term term = 1,
+                                        size_t bytes = kEntryBytes) {
   return MakeEntries(first, last, term, static_cast<int64_t>(first) - 1, 1, bytes);
 }
 
@@ -44,7 +44,7 @@ class SegmentStore : public ::testing::Test {
   fs::path segments() const { return options_.path + "/db/segments"; }
 
   void Fill(std::vector<GroupId> groups, raft::Index first, raft::Index last, raft::Term term = 1) {
-    for (const raft::Entry& entry : Entries(first, last, term)) {
+    for (const raft::Entry& entry : SegmentEntries(first, last, term)) {
       for (const GroupId group : groups) ASSERT_TRUE(call().Append(group, {entry}).ok());
     }
   }
@@ -85,7 +85,7 @@ class SegmentStore : public ::testing::Test {
 TEST_F(SegmentStore, ARecordIsWrittenOnceAndCountsInItsLogsSize) {
   Start();
   Fill({kLong}, 1, 40);
-  EXPECT_EQ(running_->store().LogBytes(kLong), 40 * Entries(1, 1).front().size());
+  EXPECT_EQ(running_->store().LogBytes(kLong), 40 * SegmentEntries(1, 1).front().size());
   Start();
   Stop();
   uintmax_t bytes = 0;
@@ -109,7 +109,7 @@ TEST_F(SegmentStore, AColdReaderThatGoesOnGetsEveryEntry) {
     ASSERT_FALSE(read.empty());
     all.insert(all.end(), read.begin(), read.end());
   }
-  EXPECT_TRUE(all == Entries(1, 100));
+  EXPECT_TRUE(all == SegmentEntries(1, 100));
 }
 
 TEST_F(SegmentStore, WhereAReadEndedIsNotTrustedAfterTheLogWasCut) {
@@ -132,7 +132,7 @@ TEST_F(SegmentStore, ADeadSegmentIsRecycled) {
   Fill({kShort}, 22, 32);
   EXPECT_LT(Allocated(".spare"), spare);
   Start();
-  ExpectHolds(kShort, Entries(21, 32));
+  ExpectHolds(kShort, SegmentEntries(21, 32));
 }
 
 TEST_F(SegmentStore, ATrimJustBeforeAStopFreesItsSpaceBesideALongLivedLog) {
@@ -143,7 +143,7 @@ TEST_F(SegmentStore, ATrimJustBeforeAStopFreesItsSpaceBesideALongLivedLog) {
   options_.segments.reclaim_every_us = 2000;
   Start();
   ExpectShrinksTo(30);
-  ExpectHolds(kLong, Entries(1, 30));
+  ExpectHolds(kLong, SegmentEntries(1, 30));
 }
 
 TEST_F(SegmentStore, AnErasureAndATruncationFreeTheirSpace) {
@@ -151,11 +151,11 @@ TEST_F(SegmentStore, AnErasureAndATruncationFreeTheirSpace) {
   Fill({kShort, kLong}, 1, 30);
   ASSERT_TRUE(call().Persist({.group = kShort, .erase = true}).ok());
   ExpectShrinksTo(30);
-  ASSERT_TRUE(call().Append(kLong, Entries(3, 30, 2, 5000)).ok());  // the same indices again
+  ASSERT_TRUE(call().Append(kLong, SegmentEntries(3, 30, 2, 5000)).ok());  // the same indices again
   ExpectShrinksTo(5);
   Start();
-  ExpectHolds(kLong, Entries(1, 2));
-  ExpectHolds(kLong, Entries(3, 30, 2, 5000));
+  ExpectHolds(kLong, SegmentEntries(1, 2));
+  ExpectHolds(kLong, SegmentEntries(3, 30, 2, 5000));
 }
 
 TEST_F(SegmentStore, AnUpgradeLeavesOldEntriesWhereTheyAreAndIsFinal) {
@@ -168,7 +168,7 @@ TEST_F(SegmentStore, AnUpgradeLeavesOldEntriesWhereTheyAreAndIsFinal) {
   Start();
   Fill({kLong}, 13, 14);
   EXPECT_EQ(Allocated() / kEntryBytes, 4);
-  ExpectHolds(kLong, Entries(1, 14));
+  ExpectHolds(kLong, SegmentEntries(1, 14));
 }
 
 TEST_F(SegmentStore, TheLossOfTheWriteThatUpgradedItIsNoticed) {
@@ -196,7 +196,7 @@ TEST_F(SegmentStore, AMissingOldSegmentIsFoundAtTheStartAndCostsOnlyItsEntries) 
   EXPECT_EQ(state.last.index, 15U);
   EXPECT_EQ(running_->store().damage().FindFrom(kShort, 0).value().position.index, 6U);
   EXPECT_TRUE(call().Read(kShort, {15, 15}).ok());
-  ExpectHolds(kLong, Entries(1, 3));
+  ExpectHolds(kLong, SegmentEntries(1, 3));
 }
 
 TEST_F(SegmentStore, ASegmentThatCannotBeReadIsNotTakenForDamaged) {
@@ -212,7 +212,7 @@ TEST_F(SegmentStore, ASegmentThatCannotBeReadIsNotTakenForDamaged) {
   fs::remove(first);
   fs::rename(folder_.path() / "away", first);
   Start();
-  ExpectHolds(kLong, Entries(1, 12));
+  ExpectHolds(kLong, SegmentEntries(1, 12));
 }
 
 TEST_F(SegmentStore, ADiskThatOthersFillJustBeforeAFrameIsWrittenCostsOnlyBallast) {
@@ -228,7 +228,7 @@ TEST_F(SegmentStore, ADiskThatOthersFillJustBeforeAFrameIsWrittenCostsOnlyBallas
   Fill({kLong}, 1, 6);  // the last one begins a segment
   EXPECT_EQ(to_fill, nullptr);
   Start();
-  ExpectHolds(kLong, Entries(1, 6));
+  ExpectHolds(kLong, SegmentEntries(1, 6));
   Stop();
   crash_hook = nullptr;
 }
@@ -266,12 +266,12 @@ TEST_F(SegmentStore, VotesAndDeletionsGoOnWhileAnotherProgramTakesEveryFreeBlock
     if (term == kVotes / 2) call().Persist({.group = kShort, .erase = true}).value();
     if (fs::space(disk.path()).available > 0) disk.FillTo(0);
   }
-  EXPECT_EQ(call().Append(kLong, Entries(51, 51)).error().code, ErrorCode::kDiskFull);
+  EXPECT_EQ(call().Append(kLong, SegmentEntries(51, 51)).error().code, ErrorCode::kDiskFull);
   Stop();
   disk.FreeAgain();
   Start();
   EXPECT_EQ(call().Reload(kLong)->hard_state.term, kVotes);
-  ExpectHolds(kLong, Entries(1, 50));
+  ExpectHolds(kLong, SegmentEntries(1, 50));
   Stop();
 }
 
@@ -298,7 +298,7 @@ TEST_F(SegmentStore, HasRoomForControlBatchesAndEntriesThatAreCleanedInPlace) {
 }
 
 TEST_F(SegmentStore, SmallAppendsShareNoSyncWithMegabytesAndTheLargeWriteStaysAtomic) {
-  const auto large = Entries(1, 1, 1, 3 << 20);
+  const auto large = SegmentEntries(1, 1, 1, 3 << 20);
   raft::Index small = 0;
   for (const int rounds : {12, 30}) {  // the first life ends in the middle of it
     ManualExecutor here;
@@ -309,7 +309,7 @@ TEST_F(SegmentStore, SmallAppendsShareNoSyncWithMegabytesAndTheLargeWriteStaysAt
       const uint64_t written = store->stats().writer.written_bytes;
       const auto held = store->LogBytes(kShort);
       ++small;
-      store->Persist({.group = kShort, .entries = Entries(small, small, 1, 10)}, here,
+      store->Persist({.group = kShort, .entries = SegmentEntries(small, small, 1, 10)}, here,
                      [](Status) {});
       here.RunOnce();
       EXPECT_GT(store->LogBytes(kShort), held);
@@ -326,7 +326,7 @@ TEST_F(SegmentStore, ASmallWriteWaitsForTheHalfWrittenOneOfItsOwnGroup) {
   ManualExecutor here;
   const auto store = RocksLogStore::Open(options_, here).value();
   const auto append = [&](GroupId group, raft::Index index, size_t bytes) {
-    store->Persist({.group = group, .entries = Entries(index, index, 1, bytes)}, here,
+    store->Persist({.group = group, .entries = SegmentEntries(index, index, 1, bytes)}, here,
                    [&answered, group, index](const Status& synced) {
                      if (group == kLong && synced.ok()) answered.push_back(index);
                    });

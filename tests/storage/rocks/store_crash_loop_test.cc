@@ -3,10 +3,8 @@
 // first checks every byte against what the lives before it were told.
 //
 //   store_crash_loop_test [--kills N] [--power-losses N] [--seed N]
-#include <sched.h>
 #include <signal.h>
 #include <sys/mman.h>
-#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -284,8 +282,6 @@ int main(int argc, char** argv) {
     }
     flag->second = std::atoi(argv[i + 1]);
   }
-  // A mount namespace that another process makes would keep our file system mounted, and so shut
-  // down, across a remount. Without root this fails, and nothing is mounted either.
-  if (::unshare(CLONE_NEWNS) == 0) ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr);
+  jangada::EnterOwnMountNamespace();
   return RUN_ALL_TESTS();
 }

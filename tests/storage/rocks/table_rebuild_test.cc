@@ -12,9 +12,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr GroupId kGroup{7};
 constexpr GroupId kLarge{8};
-constexpr raft::Index kLast = 2000;
+constexpr raft::Index kLastInTable = 2000;
 constexpr raft::Index kBad = 500;
 
 /// Small entries in a table with one flipped bit, large ones in a segment, and writes that no table
@@ -49,7 +48,7 @@ class TableRebuild : public ::testing::Test {
   /// were.
   size_t Repair(RunningStore& running) const {
     for (raft::Index next = 1; next != 0;)
-      next = running.call().Verify(kGroup, {next, kLast})->next;
+      next = running.call().Verify(kGroup, {next, kLastInTable})->next;
     std::vector<raft::Entry> copies;
     for (const raft::Entry& entry : small_) {
       if (running.store().damage().Find(kGroup, entry.index)) copies.push_back(entry);
@@ -65,14 +64,14 @@ class TableRebuild : public ::testing::Test {
     const GroupState state = running.call().Reload(kGroup).value();
     EXPECT_FALSE(state.damaged);
     EXPECT_EQ(state.hard_state, kVote);
-    EXPECT_TRUE(running.call().Read(kGroup, {1, kLast + 1}).value() == small_);
+    EXPECT_TRUE(running.call().Read(kGroup, {1, kLastInTable + 1}).value() == small_);
     EXPECT_TRUE(running.call().Read(kLarge, {1, 10}).value() == large_);
   }
 
   static constexpr raft::HardState kVote{3, NodeId(2)};
   const TempFolder folder_;
   const RocksOptions options_ = SmallOptions(folder_.path());
-  const std::vector<raft::Entry> small_ = MakeEntries(1, kLast, 3, 0);
+  const std::vector<raft::Entry> small_ = MakeEntries(1, kLastInTable, 3, 0);
   const std::vector<raft::Entry> large_ = MakeEntries(1, 10, 3, 0, 1, 8000);
 };
 

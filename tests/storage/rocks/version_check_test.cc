@@ -20,7 +20,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr GroupId kGroup{7};
 constexpr raft::Index kLast = 40;
 
 std::string ReadAll(const fs::path& path) {

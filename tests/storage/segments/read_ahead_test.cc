@@ -11,7 +11,7 @@
 namespace jangada::storage {
 namespace {
 
-constexpr GroupId kGroup{1};
+constexpr GroupId kReadGroup{1};
 constexpr size_t kReadEntryBytes = 10'000;
 
 TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
@@ -21,7 +21,7 @@ TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
   options.segments = {};
   ASSERT_TRUE(RunningStore(options)
                   .call()
-                  .Append(kGroup, MakeEntries(1, 100, 1, 0, 1, kReadEntryBytes))
+                  .Append(kReadGroup, MakeEntries(1, 100, 1, 0, 1, kReadEntryBytes))
                   .ok());
   {
     const RunningStore flushes_the_rows(options);
@@ -36,9 +36,9 @@ TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
   const RocksReader reader(opened.db, &read_ahead);
   const GroupView view{.first = 1, .last = 100, .end_offset = 100, .terms = {{1, 1}}};
 
-  ASSERT_TRUE(reader.Read(kGroup, view, {.range = {1, 3}, .max_bytes = SIZE_MAX}).ok());
+  ASSERT_TRUE(reader.Read(kReadGroup, view, {.range = {1, 3}, .max_bytes = SIZE_MAX}).ok());
   EXPECT_LT(asked_to, 4 * kReadEntryBytes);
-  ASSERT_TRUE(reader.Read(kGroup, view, {.range = {4, 6}, .max_bytes = SIZE_MAX}).ok());
+  ASSERT_TRUE(reader.Read(kReadGroup, view, {.range = {4, 6}, .max_bytes = SIZE_MAX}).ok());
   EXPECT_GT(asked_to, 30 * kReadEntryBytes);
 }
 

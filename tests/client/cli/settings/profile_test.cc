@@ -9,7 +9,7 @@
 namespace jangada::client {
 namespace {
 
-using Nodes = std::vector<std::string>;
+using Addresses = std::vector<std::string>;
 
 constexpr const char* kGood = R"(default: local
 profiles:
@@ -44,18 +44,19 @@ TEST_F(ProfileTest, TheFirstThatIsGivenCounts) {
   Write(kGood);
   const std::map<std::string, std::string> both{{"JANGADA_BOOTSTRAP", "a:1,b:2"},
                                                 {"JANGADA_PROFILE", "production"}};
-  EXPECT_EQ(Choose({.bootstrap = {"x:1"}, .profile = "production"}, both)->bootstrap, Nodes{"x:1"});
+  EXPECT_EQ(Choose({.bootstrap = {"x:1"}, .profile = "production"}, both)->bootstrap,
+            Addresses{"x:1"});
   EXPECT_EQ(Choose({.bootstrap = {}, .profile = "local"}, both)->profile, "local");
-  EXPECT_EQ(Choose({}, both)->bootstrap, (Nodes{"a:1", "b:2"}));
+  EXPECT_EQ(Choose({}, both)->bootstrap, (Addresses{"a:1", "b:2"}));
   EXPECT_EQ(Choose({}, {{"JANGADA_PROFILE", "production"}})->bootstrap,
-            (Nodes{"log1:7092", "log2:7092"}));
+            (Addresses{"log1:7092", "log2:7092"}));
   EXPECT_EQ(Choose({})->profile, "local") << "the file's default";
   Write("profiles: {}");
-  EXPECT_EQ(Choose({})->bootstrap, Nodes{"127.0.0.1:7092"});
+  EXPECT_EQ(Choose({})->bootstrap, Addresses{"127.0.0.1:7092"});
 }
 
 TEST_F(ProfileTest, WithoutAFileThereIsStillANode) {
-  EXPECT_EQ(Choose({})->bootstrap, Nodes{"127.0.0.1:7092"});
+  EXPECT_EQ(Choose({})->bootstrap, Addresses{"127.0.0.1:7092"});
 }
 
 TEST_F(ProfileTest, AProfileMayBringItsPatience) {
@@ -137,15 +138,16 @@ TEST_F(ProfileTest, EveryWayToSaveAFileGivesTheSameProfiles) {
     const auto profiles = ParseProfiles(saved, "file");
     ASSERT_TRUE(profiles.ok()) << profiles.error();
     EXPECT_EQ(profiles->default_name, "local");
-    EXPECT_EQ(profiles->by_name.at("production").bootstrap, (Nodes{"log1:7092", "log2:7092"}));
+    EXPECT_EQ(profiles->by_name.at("production").bootstrap, (Addresses{"log1:7092", "log2:7092"}));
   }
   EXPECT_FALSE(ParseProfiles(std::string("PK\3\4\0\0", 6), "file").ok());
 }
 
 TEST_F(ProfileTest, BlanksBetweenNodesMeanNothing) {
   Write("default: a\nprofiles: {a: {bootstrap: 'x:1, y:2'}}");
-  EXPECT_EQ(Choose({})->bootstrap, (Nodes{"x:1", "y:2"}));
-  EXPECT_EQ(Choose({}, {{"JANGADA_BOOTSTRAP", "x:1, y:2\r"}})->bootstrap, (Nodes{"x:1", "y:2"}));
+  EXPECT_EQ(Choose({})->bootstrap, (Addresses{"x:1", "y:2"}));
+  EXPECT_EQ(Choose({}, {{"JANGADA_BOOTSTRAP", "x:1, y:2\r"}})->bootstrap,
+            (Addresses{"x:1", "y:2"}));
 }
 
 TEST_F(ProfileTest, AnEmptyFileHoldsNothing) {

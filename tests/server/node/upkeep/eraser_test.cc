@@ -12,7 +12,6 @@
 namespace jangada::testing {
 namespace {
 
-constexpr int64_t kSecond = TestCluster::kSecond;
 constexpr int64_t kHourUs = 3600 * kSecond;
 constexpr int64_t kWithinMs = 2 * kHourUs / 1000;
 
