@@ -117,6 +117,7 @@ class IncidentsTest(ProcedureCase):
         cluster.await_caught_up()
 
         with faulty_syncs(node, FAIL):
+            node.may_die_of(signal.SIGABRT)
             self.assertIn(node.wait(PATIENCE), (1, -signal.SIGABRT))
         cluster.await_progress()
         cluster.start(node.number)
@@ -229,7 +230,3 @@ class IncidentsTest(ProcedureCase):
             cluster.start(1, 2, wait=False)
             poll(recovers, "a recovery")
             self.await_refill(1, 2)
-
-
-if __name__ == "__main__":
-    unittest.main()
