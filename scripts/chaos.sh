@@ -6,7 +6,7 @@
 #
 # All options: scripts/chaos.sh --help. Needs root on one Linux machine; touches nothing but what it creates itself:
 # namespaces, loop devices and files below build/chaos. docs/contributing.md says how to read the verdict.
-# The workloads in Python install their libraries into build/release/tools at their first run.
+# The workloads in Python install their libraries into build/tools at their first run.
 # JANGADA_BIN names another folder of programs than build/release/bin.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"

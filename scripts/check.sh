@@ -45,14 +45,11 @@ sources() {
 
 part "set-up" scripts/setup.sh --lint
 if $fix; then sources | xargs clang-format-19 -i; fi
-part "format and Python code" python3 tests/lint/standard_linters_test.py
-part "include and style rules" python3 tests/lint/lint_test.py
-part "seeded bugs find their places" python3 scripts/lib/mutants.py check
-part "build" scripts/build.sh release
-part "tests and clang-tidy" scripts/test.sh release
+part "linters and type checker" scripts/lint.sh
+part "tests" scripts/test.sh release --all
 part "fuzzers, a few seconds each" scripts/fuzz.sh all --minutes 0.1
 if $sanitize; then
-  part "tests with AddressSanitizer and UndefinedBehaviorSanitizer" scripts/test.sh asan
+  part "tests with AddressSanitizer and UndefinedBehaviorSanitizer" scripts/test.sh asan --all
   part "the same simulations in two builds" tests/sim/same_traces.py build/release/bin/sim build/asan/bin/sim
   part "tests with ThreadSanitizer" scripts/test.sh tsan
 fi

@@ -114,7 +114,7 @@ def lint(path, folder, seconds, header_filter):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=pathlib.Path, required=True, help="folder with compile_commands.json")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    parser.add_argument("--jobs", type=int, default=os.environ.get("JOBS", "1"), help="default: JOBS, which scripts/lint.sh sets")
     parser.add_argument("--seconds", type=int, default=900, help="for one file; a loaded machine needs minutes")
     parser.add_argument("--header-filter", default="", help="the headers whose findings count; default: none")
     parser.add_argument("--together", action="store_true",

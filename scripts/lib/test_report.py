@@ -1,45 +1,27 @@
-"""Reads what ctest and GoogleTest wrote and says how many single tests passed, failed and were skipped.
+"""Sums up the reports of ctest and pytest: how many single cases passed, failed and were skipped.
 
-ctest knows whole programs; a program that skipped one test still counts as passed there. This tool looks
-inside: with CI=true a skip is a failure unless its reason contains a line of the list of allowed skips.
+ctest knows each C++ case, but only whole files of Python cases. With CI=true a skip is a failure unless its reason
+contains a line of the list of allowed skips.
 It also lists the calls that tests have abandoned, and counts each that was no library's fault as a failure.
 """
 
 import argparse
 import os
 import pathlib
+import re
 import sys
 import xml.etree.ElementTree as ElementTree
 
 LAST_LINES = 15
+GTEST_SKIP = re.compile(r": Skipped\n(.*)")
 
 
-def read_ctest(path):
-    """ctest's entries: name -> "run", "fail", or "notrun"."""
-    if not path.exists():
-        return {}
-    return {case.get("name"): case.get("status") for case in ElementTree.parse(path).iter("testcase")}
-
-
-def last_words(path, name):
-    """The end of what a program printed, for logs that are shown only in part."""
-    output = ElementTree.parse(path).findtext(f"testcase[@name={name!r}]/system-out") or ""
-    return [line for line in output.splitlines() if line.strip() and "/unittest/" not in line][-LAST_LINES:]
-
-
-def read_gtest(path):
-    """(passed, names of failed, [(name, reason)] of skipped) of one GoogleTest report."""
-    passed, failed, skipped = 0, [], []
-    for case in ElementTree.parse(path).iter("testcase"):
-        name = f"{case.get('classname')}.{case.get('name')}"
-        reason = case.find("skipped")
-        if case.find("failure") is not None:
-            failed.append(name)
-        elif reason is not None:
-            skipped.append((name, (reason.text or reason.get("message") or "").strip()))
-        elif case.get("status") == "run":
-            passed += 1
-    return passed, failed, skipped
+def read_cases(path):
+    """The cases of a JUnit report. A program that died has written none, or half of one."""
+    try:
+        return list(ElementTree.parse(path).iter("testcase"))
+    except (OSError, ElementTree.ParseError):
+        return []
 
 
 def read_lines(path):
@@ -48,26 +30,28 @@ def read_lines(path):
 
 
 def collect(results):
-    """Sums up every program: GoogleTest's own report where there is a good one, else ctest's word."""
+    """(how many passed, names of failed, [(name, reason)] of skipped). Prints the last lines of each failed entry."""
     passed, failed, skipped = 0, [], []
-    for name, status in sorted(read_ctest(results / "ctest.xml").items()):
-        report = results / f"{name}.xml"
-        inside = ([], [], [])
-        if report.exists():
-            try:
-                inside = read_gtest(report)
-            except ElementTree.ParseError:
-                pass  # it died while writing; ctest knows that it failed
+    for entry in read_cases(results / "ctest.xml"):
+        name, output = entry.get("name"), entry.findtext("system-out") or ""
+        cases = read_cases(results / f"{name}.xml")
+        bad = []
+        for case in cases:
+            if case.find("failure") is not None or case.find("error") is not None:
+                bad.append(f"{name}: {case.get('name')}")
+            elif (skip := case.find("skipped")) is not None:
+                skipped.append((f"{name}: {case.get('name')}", skip.get("message")))
             else:
-                passed += inside[0]
-                failed += inside[1]
-                skipped += inside[2]
-        if status in ("fail", "disabled") and not inside[1]:
-            failed.append(name)
-        elif status == "notrun":
-            skipped.append((name, "ctest did not run it"))
-        elif status == "run" and not report.exists():
-            passed += 1
+                passed += 1
+        if entry.get("status") == "run":
+            passed += not cases
+        elif entry.get("status") == "notrun" and (reason := GTEST_SKIP.search(output)):
+            skipped.append((name, reason[1]))
+        else:
+            bad = bad or [name]
+        if bad:
+            print(f"failed: {name}", *[line for line in output.splitlines() if line.strip()][-LAST_LINES:], sep="\n  ")
+        failed += bad
     return passed, failed, skipped
 
 
@@ -75,13 +59,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--results", type=pathlib.Path, required=True)
     parser.add_argument("--allowed-skips", type=pathlib.Path, required=True)
+    parser.add_argument("--hint", help="printed before the last line")
     options = parser.parse_args()
 
     passed, failed, skipped = collect(options.results)
     allowed = read_lines(options.allowed_skips)
     strict = os.environ.get("CI") == "true"
-    for name in failed:
-        print(f"failed: {name}", *last_words(options.results / "ctest.xml", name), sep="\n  ")
     for name, reason in skipped:
         known = any(line in reason for line in allowed)
         print(f"skipped: {name}: {reason.splitlines()[-1] if reason else 'no reason given'}"
@@ -95,6 +78,8 @@ def main():
     if passed + len(failed) == 0:
         print("no test ran", file=sys.stderr)
         return 1
+    if options.hint:
+        print(options.hint)
     print(f"{passed} passed, {len(failed)} failed")
     return 1 if failed else 0
 

@@ -4,7 +4,6 @@ import concurrent.futures
 import json
 import subprocess
 import time
-import unittest
 
 import jangada
 from confluent_kafka import KafkaError
@@ -291,7 +290,3 @@ class BucketFaultsTest(BucketCase):
         cluster.start(settings=QUICK_CHUNKS)
         await_chunks(cluster.json)
         self.assertEqual([mistake for mistake in mistakes if not self.holders(mistake)], [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -61,23 +61,7 @@ def await_cleaned(cluster: BucketCluster, topic: str) -> None:
 
 
 class BucketCase(unittest.TestCase):
-    """Each test has a bucket of its own. Its failure shows the ends of the nodes' logs."""
-
-    def run(self, result: unittest.TestResult | None = None) -> unittest.TestResult | None:
-        test = getattr(self, self._testMethodName)
-        self.clusters: list[BucketCluster] = []
-
-        def with_logs() -> None:
-            try:
-                test()
-            except Exception as error:
-                for number, cluster in enumerate(self.clusters, 1):
-                    for node in cluster.members.values():
-                        error.add_note(f"\nthe log of node {node.number} of cluster {number} ends:\n"
-                                       f"{node.last_lines(12)}")
-                raise
-        setattr(self, self._testMethodName, with_logs)
-        return super().run(result)
+    """Each test has a bucket of its own."""
 
     def setUp(self) -> None:
         self.bucket = self.enterContext(StandIn())
@@ -86,8 +70,7 @@ class BucketCase(unittest.TestCase):
               within: Sequence[str] = ()) -> BucketCluster:
         cluster = BucketCluster(self.bucket.for_nodes(PREFIX, credentials), nodes, [*SMALL, *settings])
         cluster.within += within
-        self.clusters.append(self.enterContext(cluster))
-        return cluster
+        return self.enterContext(cluster)
 
     def chunks(self, cluster: BucketCluster, topic: str) -> list[str]:
         """Their keys, the oldest first."""

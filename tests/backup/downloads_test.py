@@ -4,7 +4,6 @@ import contextlib
 import itertools
 import os
 import time
-import unittest
 
 import grpc
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -111,7 +110,3 @@ class DownloadsTest(BucketCase):
                 self.assertLess(counts["get_bytes"], quota * (seconds + 3) + 1.5 * BLOCK_BYTES)
         wait_until(lambda: log.Fetch(log_pb2.FetchRequest(topic=TOPIC, offset=records - 1), timeout=PATIENCE).records,
                    PATIENCE, "the reader to be served once its debt is paid", 0.2)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,6 @@
 """No single lost object makes a backup useless, and nothing removes the last sound copy of a record."""
 
 import json
-import unittest
 import warnings
 
 from confluent_kafka import KafkaError, Producer, TopicPartition
@@ -257,7 +256,3 @@ class LastCopyTest(BucketCase):
                 self.assertIsNone(reader.consumer.poll(0.1))
                 return reader.consumer.position([TopicPartition("changes", 0)])[0].offset
             wait_until(lambda: position() == 2, PATIENCE, "the reader to reach the end")
-
-
-if __name__ == "__main__":
-    unittest.main()

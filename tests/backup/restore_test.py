@@ -3,7 +3,6 @@
 import json
 import shutil
 import subprocess
-import unittest
 
 from tests.backup import raw_kafka, stock_clients
 from tests.backup.case import (
@@ -346,7 +345,3 @@ class RequestsTest(BucketCase):
             self.assertEqual(consume(rehearsal, "events"), sent)
         self.assertLess(requests[1], 1.25 * requests[0] + 20, requests)
         self.assertLess(downloaded, sum(map(len, sent)) / 10)
-
-
-if __name__ == "__main__":
-    unittest.main()

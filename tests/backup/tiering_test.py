@@ -1,7 +1,6 @@
 """Readers of a topic whose older records only the bucket holds. A twin on the disks says what they must get."""
 
 import subprocess
-import unittest
 
 import confluent_kafka
 
@@ -69,7 +68,7 @@ class TieringTest(BucketCase):
             cls.committed += sent if commits else []
 
     def setUp(self):
-        self.clusters.append(self.cluster)
+        """The tests share the bucket of their class."""
 
     def test_librdkafka_reads_committed_and_all_records_across_the_border(self):
         for level, expected in (("read_committed", self.committed), ("read_uncommitted", self.written)):
@@ -141,7 +140,3 @@ class TieringTest(BucketCase):
         self.assertEqual((node_3_holds(LOCAL), node_3_holds(REMOTE)), (True, False))
         with Reader(self.cluster, TIERED) as reader:
             self.assertEqual(reader.read(len(self.committed)), self.committed)
-
-
-if __name__ == "__main__":
-    unittest.main()

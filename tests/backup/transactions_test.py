@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import json
-import unittest
 
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
@@ -179,7 +178,3 @@ class TransactionsTest(BucketCase):
         self.assertEqual(deleted.result(PATIENCE).low_watermark, 2)
         wait_until(lambda: cluster.do("topic", "compact", "changelog", "--wait") is not None
                    and consume(cluster, "changelog") == ["new"], PATIENCE, "compaction", 0.2)
-
-
-if __name__ == "__main__":
-    unittest.main()

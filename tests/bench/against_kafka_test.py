@@ -92,7 +92,3 @@ class TurnsTest(unittest.TestCase):
         with mock.patch("os.sync"):
             failures = take_turns({"a": load("a", 3), "b": load("b", 2), "c": load("c", 3)})
         self.assertEqual(("".join(order), failures), ("abccbaac", {"b": error}))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -19,7 +19,3 @@ class PartitionsTest(unittest.TestCase):
         # It raises unless every partition appends a second record behind its first.
         figures = partitions.measure(600, argparse.Namespace(per_topic=2, skip=["idle", "rolling"]))
         self.assertIn(FAILOVER, figures)
-
-
-if __name__ == "__main__":
-    unittest.main()

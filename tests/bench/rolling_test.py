@@ -34,7 +34,3 @@ class RollingTest(unittest.TestCase):
     def test_a_stall_is_left_out_of_a_planned_move_too(self):
         _, printed = judge([Pause(0, 1.0, 1.2), RESTART], [Pause(-1, 1.0, 1.15)])
         self.assertIn("1.0 times as long as in a planned move: within twice; 4.0 times without", printed)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -161,7 +161,3 @@ class BankCheckTest(unittest.TestCase):
             good, said = bank_check.judge(path)
             self.assertFalse(good)
             self.assertIn("wrong offset, 1 times", said)
-
-
-if __name__ == "__main__":
-    unittest.main()

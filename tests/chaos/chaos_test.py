@@ -1,7 +1,4 @@
-"""Tests of the chaos lab: its parts, and one short run on real processes. argv[1] is the folder of the programs.
-
-The run needs root, namespaces and loop devices; where they are not to be had this ends with 77, which ctest calls skipped.
-"""
+"""Tests of the chaos lab: its parts, and one short run on real processes."""
 
 import collections
 import contextlib
@@ -15,18 +12,14 @@ import tempfile
 import unittest
 from unittest import mock
 
+from tests.chaos import bucket_check
+from tests.chaos import chaos
+from tests.chaos import timeline
+from tests.chaos.network import CLIENTS, Network, can_make_namespaces
+from tests.chaos.procedures import PROCEDURES
+from tests.fixture.fake_clock import FAKETIME, STEADY_TIMERS
+
 HERE = pathlib.Path(__file__).resolve().parent
-BIN = sys.argv.pop(1) if len(sys.argv) > 1 else str(HERE.parents[1] / "build" / "release" / "bin")
-os.environ["JANGADA_BIN"] = BIN
-
-from tests.chaos import bucket_check  # noqa: E402
-from tests.chaos import chaos  # noqa: E402
-from tests.chaos import timeline  # noqa: E402
-from tests.chaos.network import CLIENTS, Network, can_make_namespaces  # noqa: E402
-from tests.chaos.procedures import PROCEDURES  # noqa: E402
-from tests.fixture.fake_clock import FAKETIME, STEADY_TIMERS  # noqa: E402
-
-SKIPPED = 77
 
 
 class PartsTest(unittest.TestCase):
@@ -152,6 +145,8 @@ print("fired" if select.select([timer], [], [], 5)[0] else "never")
 
 class RunTest(unittest.TestCase):
     def test_a_short_run_loses_nothing_and_leaves_nothing(self):
+        if os.geteuid() != 0 or not can_make_namespaces():
+            self.skipTest("needs root, network namespaces and loop devices")
         with tempfile.TemporaryDirectory() as folder:
             result = subprocess.run(
                 [HERE.parents[1] / "scripts" / "chaos.sh", "--workload", "both", "--minutes", "0.4", "--seed", "1",
@@ -163,10 +158,3 @@ class RunTest(unittest.TestCase):
                              r"^verdict: no anomaly in \d+ acknowledged records \(grpc \d+, kafka \d+\) under \d+ faults$")
             mounts = pathlib.Path("/proc/mounts").read_text()
             self.assertNotIn(folder, mounts)
-
-
-if __name__ == "__main__":
-    if os.geteuid() != 0 or not can_make_namespaces():
-        print("needs root, network namespaces and loop devices")
-        sys.exit(SKIPPED)
-    unittest.main()

@@ -82,7 +82,3 @@ class CompactCheckTest(unittest.TestCase):
 
     def test_a_run_in_which_no_tombstone_went_proves_nothing(self):
         self.assertEqual(kinds(reading(1, "meanwhile", WHOLE), reading(2, "last", WHOLE)), {"nothing proved"})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -94,7 +94,3 @@ class ProcedureChecksTest(unittest.TestCase):
                                    ("trash", "old records", "has 60 records for 40")):
             with self.subTest(procedure=name, bug=bug), self.assertRaisesRegex(LabError, finding):
                 carry_out(name, bug)
-
-
-if __name__ == "__main__":
-    unittest.main()

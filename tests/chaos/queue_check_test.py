@@ -34,7 +34,3 @@ class QueueCheckTest(unittest.TestCase):
     def test_a_job_may_be_early_only_if_it_waited_while_most_clocks_were_wrong(self):
         self.assertEqual(kinds("early 0 1 500000 9000", wrong_dates=[(490_000, 495_000)]), set())
         self.assertEqual(kinds("early 0 1 500000 9000", wrong_dates=[(400_000, 405_000)]), {"early"})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -53,7 +53,7 @@ class ExamplesTest(unittest.TestCase):
         cls.folder = pathlib.Path(tempfile.mkdtemp())
         cls.addClassCleanup(shutil.rmtree, cls.folder)
         workshop.build_outside(EXAMPLES / "cpp", cls.folder / "cpp")
-        cls.python = workshop.python_with_package()
+        cls.python = python_clients.with_clients()
 
     def program(self, language, name):
         if language == "cpp":
@@ -228,7 +228,3 @@ class ExamplesTest(unittest.TestCase):
                               "print([j.murmur2(k) for k in (b'21', b'foobar', b'a-little-bit-longer-string', b'abc')])")
         signed = [value - 2**32 if value >= 2**31 else value for value in json.loads(hashes)]
         self.assertEqual(signed, [-973932308, -790332482, -1486304829, 479470107])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,9 +1,10 @@
 """The Go example is generated and built by the commands of docs/grpc.md, and its programs go on while a node dies.
 
-The first run needs Go's module proxy.
+scripts/lib/test_tools.sh has downloaded its modules.
 """
 
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -26,7 +27,7 @@ class GoExampleTest(unittest.TestCase):
         section = (ROOT / "docs" / "grpc.md").read_text().partition("\n## Go and other languages\n")[2]
         commands = re.findall(r"(?ms)^```bash\n(.*?)^```$", section)[0]
         built = subprocess.run(["bash", "-euc", f"{commands}go build ./..."], cwd=checkout, capture_output=True,
-                               text=True, timeout=450, check=False)
+                               text=True, env=dict(os.environ, GOPROXY="off"), timeout=1500, check=False)
         self.assertEqual(built.returncode, 0, built.stderr)
         self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
 
@@ -102,7 +103,3 @@ class GoExampleTest(unittest.TestCase):
         wait_until(lambda: totals() == [51, 1], WAIT, "the workers", pause_seconds=0.1)
         ids = {json.loads(line)["id"] for line in self.lines("v.out") + self.lines("w.out")}
         self.assertEqual(ids, set(range(50)))
-
-
-if __name__ == "__main__":
-    unittest.main()

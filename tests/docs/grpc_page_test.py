@@ -54,13 +54,6 @@ def agrees(shown, real):
     return shown == "..." or shown == real
 
 
-def make_grpcurl():
-    """Built by Go once, and kept beside the build."""
-    folder = workshop.BUILD / "tools"
-    subprocess.run([workshop.ROOT / "scripts" / "lib" / "grpcurl.sh", folder], check=True, timeout=900)
-    return folder
-
-
 class ServiceTest(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(tempfile.mkdtemp())
@@ -112,21 +105,17 @@ class ServiceTest(unittest.TestCase):
             workshop.run(self.folder / "build" / "page", timeout=60)
 
     def test_the_python_examples_run(self):
-        python = workshop.python_with_package()
+        python = workshop.python_clients.with_clients()
         with workshop.three_nodes(self.folder / "nodes") as cluster:
             code = "".join(f"# {heading}\n{text}\n" for heading, _, text, _ in self.of("python"))
             (self.folder / "page.py").write_text(workshop.with_ports_of(cluster, code))
             workshop.run(python, self.folder / "page.py", timeout=60)
 
     def test_the_grpcurl_examples_run_and_answer_what_the_page_shows(self):
-        environment = dict(os.environ, PATH=f"{make_grpcurl()}:{os.environ['PATH']}")
+        environment = dict(os.environ, PATH=f"{workshop.python_clients.TOOLS}:{os.environ['PATH']}")
         with workshop.three_nodes(self.folder / "nodes") as cluster:
             for heading, _, text, (kind, shown) in self.of("sh"):
                 command = workshop.with_ports_of(cluster, text)
                 answer = workshop.run("bash", "-euc", command, env=environment, timeout=60)
                 if kind == "json":
                     self.assertTrue(agrees(json.loads(shown), json.loads(answer)), f"{heading}: {answer}")
-
-
-if __name__ == "__main__":
-    unittest.main()

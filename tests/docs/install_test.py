@@ -68,7 +68,3 @@ class InstallTest(unittest.TestCase):
             config.write_text(nodes[0])
             printed = workshop.run(workshop.INSTALLED / "bin" / "jangada-server", "--config", config, "--print-config")
         self.assertIn("advertised: 10.0.0.1:7092", printed)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,6 @@
 """The commands that docs/examples/README.md shows for stock Kafka clients do what it says, against three nodes.
 
-Each block installs a client, runs a producer and runs a consumer. What is installed stays below the build, so that only
-the first run needs a network.
+Each block installs a client, runs a producer and runs a consumer. scripts/lib/test_tools.sh has downloaded the clients.
 """
 
 import os
@@ -15,7 +14,7 @@ from tests.docs import workshop
 from tests.interop import examples
 
 EXAMPLES = workshop.ROOT / "docs" / "examples"
-FOLDER = workshop.BUILD / "tools" / "kafka-examples"
+FOLDER = workshop.python_clients.TOOLS / "kafka-examples"
 
 
 def blocks() -> dict[str, list[str]]:
@@ -34,10 +33,9 @@ class KafkaExamplesTest(unittest.TestCase):
         os.chdir(FOLDER)
 
     def play(self, installer: str, topic: str) -> None:
-        if shutil.which(installer) is None:
-            self.skipTest(f"needs {installer}")
         install, producer, consumer = blocks()[installer]
-        done = subprocess.run(["bash", "-euc", install], capture_output=True, text=True, timeout=250, check=False)
+        done = subprocess.run(["bash", "-euc", install], capture_output=True, text=True, timeout=1500, check=False,
+                              env=os.environ | workshop.OFFLINE)
         self.assertEqual(done.returncode, 0, done.stdout[-2000:] + done.stderr[-2000:])
         examples.play({"topic": topic, "partitions": 0, "producer": shlex.split(producer),
                        "consumer": shlex.split(consumer)})
@@ -50,7 +48,3 @@ class KafkaExamplesTest(unittest.TestCase):
 
     def test_the_java_pair(self) -> None:
         self.play("mvn", "keyed-payments")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -169,7 +169,3 @@ lines' | build/release/bin/jangada produce events --key-separator "$(printf '\\t
         self.assertEqual(wrong_path("docs/PAGE.md"), "")
         self.assertEqual(wrong_path("and/or"), "")
         self.assertEqual(wrong_path("docs/nowhere.md"), "there is no docs/nowhere.md")
-
-
-if __name__ == "__main__":
-    unittest.main()

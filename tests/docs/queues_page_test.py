@@ -47,7 +47,3 @@ class QueuesPageTest(unittest.TestCase):
             by_grpc = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed",
                        "share.retry.backoff.ms": "10000", "share.deliver.at.enable": "true"}
             self.assertEqual(client.describe_queue("plain").configs, listed | by_grpc)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -80,12 +80,13 @@ class ReadmeTest(unittest.TestCase):
             make_checkout(folder)
             (folder / "orders.py").write_text(in_test(program, offset))
             environment = {key: value for key, value in os.environ.items() if not key.startswith("JANGADA_")}
+            environment |= workshop.OFFLINE
             script = 'set -eo pipefail\nsudo() { "$@"; }\nset -x\n' + "\n".join(
                 as_installed(block, folder, offset) if "apt install" in block else in_test(block, offset)
                 for block in blocks)
             try:
                 result = subprocess.run(["bash", "-c", script], cwd=folder, env=environment, capture_output=True,
-                                        text=True, timeout=500)
+                                        text=True, timeout=2000)
             finally:
                 subprocess.run(["scripts/cluster.sh", "stop"], cwd=folder, env=environment, capture_output=True,
                                timeout=60)
@@ -93,7 +94,3 @@ class ReadmeTest(unittest.TestCase):
         for expected in ("hello, jangada", "hello, raft", "hello, Kafka", "0 alice 2 apples",
                          "10000 payments acknowledged"):
             self.assertIn(expected, result.stdout)
-
-
-if __name__ == "__main__":
-    unittest.main()

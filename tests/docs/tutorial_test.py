@@ -114,7 +114,3 @@ class TutorialTest(unittest.TestCase):
         self.assertEqual(len(consoles), 1)
         self.assertIn("scripts/cluster.sh kill 1", commands)
         self.assertGreater(len(commands), 20)
-
-
-if __name__ == "__main__":
-    unittest.main()

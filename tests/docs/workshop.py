@@ -1,5 +1,5 @@
-"""What the tests of the docs share: where Jangada is installed, projects outside of its tree, a Python with its
-package, three nodes on free ports.
+"""What the tests of the docs share: where Jangada is installed, projects outside of its tree, installers that need
+no network, three nodes on free ports.
 """
 
 import contextlib
@@ -10,13 +10,16 @@ import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("JANGADA_BUILD", ROOT / "build" / "release"))
-INSTALLED = pathlib.Path(os.environ.get("JANGADA_INSTALLED", BUILD / "installed"))
+INSTALLED = BUILD / "installed"
 os.environ.setdefault("JANGADA_BIN", str(INSTALLED / "bin"))
 
 from tests.fixture import harness, python_clients  # noqa: E402  (reads JANGADA_BIN)
 
+# With these the manual's commands install what scripts/lib/test_tools.sh has downloaded.
+OFFLINE = {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(python_clients.TOOLS / "wheels")}
 
-def run(*words, timeout=250, **options):
+
+def run(*words, timeout=1500, **options):
     """The output of a command that must succeed."""
     result = subprocess.run([str(word) for word in words], capture_output=True, text=True, timeout=timeout, **options)
     if result.returncode != 0:
@@ -29,11 +32,6 @@ def build_outside(source, build, more_flags=""):
     run("cmake", "-S", source, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={INSTALLED}",
         "-DCMAKE_BUILD_TYPE=Debug", f"-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror {more_flags}")
     run("cmake", "--build", build)
-
-
-def python_with_package() -> pathlib.Path:
-    """A Python into which pip has installed the checkout's package. It is kept until the package's sources change."""
-    return python_clients.with_package("python")
 
 
 @contextlib.contextmanager

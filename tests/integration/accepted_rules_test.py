@@ -6,7 +6,6 @@ import json
 import shutil
 import socket
 import struct
-import unittest
 from typing import Any
 
 from tests.fixture.closed_cluster import ClosedCluster, Identity
@@ -117,7 +116,3 @@ class AcceptedRulesTest(TlsCase):
         self.assertEqual(self.console(alice).topics(), [])
         self.cluster.cert("create")
         self.assertIn("deny", self.cluster.run("acl", "list"))
-
-
-if __name__ == "__main__":
-    unittest.main()

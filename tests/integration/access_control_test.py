@@ -1,7 +1,6 @@
 """`jangada user` and `jangada acl` on real nodes: mistakes, the audit log, restarts and lost disks."""
 
 import json
-import unittest
 from typing import Any
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
@@ -137,7 +136,3 @@ class ClosedClusterTest(ClusterCase):
         cluster.run("recover", "--save", plan)
         cluster.run("recover", "--apply", plan, "--yes")
         self.assertEqual(self.topics_of(alice), ["seen"])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -153,7 +153,3 @@ class ReplacementTest(ClusterTest):
         self.join(5)
         self.ask("wait --caught-up")
         self.assertEqual(self.voters("t").get(5), before[3])
-
-
-if __name__ == "__main__":
-    unittest.main()

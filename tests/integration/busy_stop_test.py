@@ -42,7 +42,7 @@ class BusyStopTest(ClusterCase):
 
         self.eventually(lambda: tracer.poll() is not None or all_are_traced(), "strace to attach")
         if tracer.poll() is not None:
-            self.skipTest("this user may not trace a process")
+            self.skipTest("needs root: this user may not trace a process")
         return trace
 
     def test_a_read_that_outlasts_the_stop(self) -> None:
@@ -66,7 +66,3 @@ class ExitTest(unittest.TestCase):
         cluster.stop()
         self.assertIn("calling init", told.read_text())
         self.assertEqual(re.findall("calling fini.*grpc.*", told.read_text()), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,6 +1,6 @@
 """`wait --caught-up`, `node drain` and readiness, while one node gets heartbeats but no records.
 
-Each node has a namespace of its own. That takes root; without it this ends with 77, which ctest calls skipped.
+Each node has a namespace of its own. That takes root.
 """
 
 import json
@@ -8,14 +8,12 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 
 from tests.chaos.network import CLIENTS, Network, can_make_namespaces, run
 from tests.fixture.local_cluster import BIN, Node, wait_until
 
-SKIPPED = 77
 NODES = (1, 2, 3)
 PATIENCE = 60  # seconds; only a failure takes so long
 FETCH = """import http.client, sys
@@ -31,6 +29,7 @@ DROP_LARGE_PACKETS = """table inet mtu {{
 """
 
 
+@unittest.skipUnless(can_make_namespaces(), "needs root, for network namespaces")
 class CaughtUpTest(unittest.TestCase):
     def setUp(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -97,10 +96,3 @@ class CaughtUpTest(unittest.TestCase):
         self.do("wait", "--caught-up")
         self.await_readiness("ready\n")
         self.do("node", "drain", "2")
-
-
-if __name__ == "__main__":
-    if not can_make_namespaces():
-        print("no namespaces can be made here")
-        sys.exit(SKIPPED)
-    unittest.main()

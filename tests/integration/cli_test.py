@@ -6,7 +6,7 @@ The tests of one class share a cluster; each makes topics of its own.
 
 import unittest
 
-from tests.backup.cli_test import BackupCommandsTest
+from tests.integration.cli_backup import BackupCommandsTest
 from tests.integration.cli_cluster_wide import ClusterWideCommandsTest
 from tests.integration.cli_harness import PRINTED, SHAPES
 from tests.integration.cli_login import LoginCommandsTest
@@ -16,6 +16,8 @@ from tests.integration.cli_queues import QueueCommandsTest
 from tests.integration.cli_three_nodes import ThreeNodesTest
 from tests.integration.cli_transactions import TransactionCommandsTest
 
+# pytest runs the classes that are imported here, and then the one below.
+
 
 class EveryCommandTest(unittest.TestCase):
     """Runs last."""
@@ -23,15 +25,3 @@ class EveryCommandTest(unittest.TestCase):
     def test_every_command_was_seen_to_print_its_table_and_its_json(self):
         for form, seen in PRINTED.items():
             self.assertEqual(set(SHAPES) - seen, set(), f"never run for its {form}")
-
-
-def load_tests(loader, _, __):
-    suite = unittest.TestSuite()
-    for case in (OneNodeTest, ThreeNodesTest, TransactionCommandsTest, ClusterWideCommandsTest, QueueCommandsTest,
-                 LoginCommandsTest, BackupCommandsTest, MirrorCommandsTest, EveryCommandTest):
-        suite.addTests(loader.loadTestsFromTestCase(case))
-    return suite
-
-
-if __name__ == "__main__":
-    unittest.main()

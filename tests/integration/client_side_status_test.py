@@ -2,7 +2,6 @@
 
 import json
 import socket
-import unittest
 import urllib.request
 from typing import Any
 
@@ -90,7 +89,3 @@ class ClosedClusterTest(StatusCase):
         self.restart(2, f"kafka.listen=127.0.0.2:{port}", f"kafka.advertised=127.0.0.2:{port}", "security.acls=false")
         self.await_cause("listener_unusable", [2], "its certificate is not made out to 127.0.0.2")
         self.assertIn("security.acls", self.cluster.run("status", check=False))
-
-
-if __name__ == "__main__":
-    unittest.main()

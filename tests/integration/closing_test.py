@@ -75,7 +75,3 @@ class ClosingTest(unittest.TestCase):
         for one in old + new:
             one.check_stored()
         print(f"{sum(one.sent for one in old + new)} records acknowledged, none lost", file=sys.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,6 @@
 """`jangada config` on real nodes: options take effect on all nodes without a restart, and outlast one."""
 
 import socket
-import unittest
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
@@ -67,7 +66,3 @@ class ThreeNodesTest(ClusterCase):
         self.do("config", "unset", "log.level")
         self.await_level("warn")
         self.assertRegex(self.do("config", "list"), r"log.level +warn +node")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,7 +5,6 @@ import random
 import re
 import signal
 import subprocess
-import unittest
 from typing import Any
 
 from tests.fixture.local_cluster import BIN
@@ -165,7 +164,3 @@ class CompactionTest(ClusterCase):
         self.assertRegex(ran.out, re.compile(r"\[[#.]{30}\] \d+% .*compacted 3 partitions of spread", re.DOTALL))
         self.compact_everywhere("spread")
         self.assertCountEqual([one[1:] for one in self.read("spread")], dict(written).items())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -198,7 +198,3 @@ class ClosedClusterTest(unittest.TestCase):
             ran = cluster.run_as(alice, "consume", "events", "--group", "other")
             self.assertEqual(ran.stdout, "")
             self.assertIn("'read' on", ran.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

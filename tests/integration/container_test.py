@@ -59,7 +59,3 @@ class ContainerTest(unittest.TestCase):
         wait_until(lambda: passes(cluster, 1, "--check-ready"), 120, "node 1 to be ready")
         cluster.run("produce", "events", "--create", "--value", "through", "--timeout", "50", node=1)
         self.assertEqual(cluster.run("consume", "events", "--timeout", "50", node=1), "through\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,7 +4,6 @@ import contextlib
 import pathlib
 import random
 import shutil
-import unittest
 
 from tests.integration.cluster_case import new_cluster
 from tests.integration.damage_case import ALL, DamageCase
@@ -182,7 +181,3 @@ class OneNodeTest(DamageCase):
         self.eventually(lambda: self.jangada("status").returncode == 0, "a healthy node")
         self.assertEqual(self.json("status")["nodes"][0]["scrubbed_at_ms"], completed)
         self.refused(3, "no node 7", "node", "scrub", "7")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,6 @@
 import json
 import re
 import subprocess
-import unittest
 
 from tests.integration.cluster_case import PATIENCE, new_cluster
 from tests.integration.damage_case import ALL, DamageCase, lines
@@ -83,7 +82,3 @@ class EraseTest(DamageCase):
         self.cluster.stop(3)
         self.refused(4, "may be left on node 3", "node", "erase", "--timeout", "3")
         self.do("node", "erase", "1", "2")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -119,7 +119,3 @@ class FirstStepsTest(unittest.TestCase):
             wait_until(lambda: not gauges(), WAIT, "the lag to become unknown", 0.2)
             client.produce(self.topic, "not done", partition=0)
             self.assertEqual(listed(), 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

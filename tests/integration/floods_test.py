@@ -241,7 +241,3 @@ class FloodsTest(unittest.TestCase):
             written.result()
         self.records += count
         self.assert_served()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -90,7 +90,3 @@ class GarbageTest(unittest.TestCase):
             after.append(self.resident_mib())
         print(f"{ROUNDS * STRANGERS * 2} strangers: {began:.0f} MiB before, after each round "
               f"{[round(mib) for mib in after]}, with the halves open {[round(mib) for mib in most]}")
-
-
-if __name__ == "__main__":
-    unittest.main()

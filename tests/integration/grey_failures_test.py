@@ -77,7 +77,3 @@ class GreyFailuresTest(unittest.TestCase):
         stuck = self.cause("group_stuck")
         self.assertRegex(stuck["text"], "group billing .* 1 record waits from offset 0 of orders/0")
         self.assertIn("healthy", self.cluster.run("status"))  # and it exits 0
-
-
-if __name__ == "__main__":
-    unittest.main()

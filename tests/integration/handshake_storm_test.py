@@ -47,7 +47,3 @@ class HandshakeStormTest(unittest.TestCase):
         print(f"handshakes in {STORM_SECONDS} s: {completed}", file=sys.stderr)
         self.assertGreater(min(completed.values()), len(NODES) * CALLERS_OF_A_PORT, completed)
         self.assertEqual(cluster.metric("jangada_elections_started_total"), elections)
-
-
-if __name__ == "__main__":
-    unittest.main()

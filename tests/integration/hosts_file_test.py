@@ -40,7 +40,3 @@ class HostsFileTest(unittest.TestCase):
             self.addCleanup(web.close)
             web.request("GET", "/healthz")
             self.assertEqual(web.getresponse().read(), b"alive\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

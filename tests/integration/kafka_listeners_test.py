@@ -277,7 +277,3 @@ class OpenNodeTest(unittest.TestCase):
             any_acl = struct.pack(">bhhhbb", 1, -1, -1, -1, 1, 1)
             self.assertEqual(int.from_bytes(ask(connection, DESCRIBE_ACLS, 0, any_acl)[4:6]), 54)
             self.assertEqual(int.from_bytes(ask(connection, SASL_HANDSHAKE, 1, text("PLAIN"))[:2]), 34)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,6 @@
 
 import re
 import subprocess
-import unittest
 
 from tests.fixture.local_cluster import BIN
 from tests.integration.cluster_case import new_cluster
@@ -153,7 +152,3 @@ class LastCopyTest(DamageCase):
         self.assertIn("store_moved_aside", self.causes())
         self.do("topic", "delete", "alone", "--purge", "--yes")
         self.eventually(lambda: not aside.exists(), "its removal")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -15,7 +15,6 @@ import struct
 import subprocess
 import tempfile
 import time
-import unittest
 
 from tests.integration.cli_harness import Cli, CliTest, harness
 
@@ -280,7 +279,3 @@ class MistakesTest(CliTest):
         self.refused(3, "the cluster has no node 9; `jangada cluster nodes` lists them", "log-level", "--node", "9")
         self.refused(2, "node 9 is not a voter of this group; name a voter", "partition", "transfer-leader", "alive", "0", "9")
         self.refused(3, "has no partition 9", "partition", "move", "alive", "9", "--replicas", "1")
-
-
-if __name__ == "__main__":
-    unittest.main()

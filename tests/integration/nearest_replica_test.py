@@ -11,7 +11,3 @@ KCAT = pathlib.Path(nearest_replica.__file__).parent / "clients" / "kcat" / "cli
 class NearestReplicaTest(unittest.TestCase):
     def test_kcat_reads_in_its_rack_and_on_when_that_node_is_killed(self) -> None:
         nearest_replica.play([KCAT], "near")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,8 +3,6 @@
 The node that is asked does not lead the partition.
 """
 
-import unittest
-
 import confluent_kafka
 import grpc
 from jangada.v1 import log_pb2, log_pb2_grpc
@@ -70,7 +68,3 @@ class OddRecordsTest(ClusterCase):
                 read()
         with self.assertRaisesRegex(grpc.RpcError, "max_record_bytes is -1"):
             self.fetch(0, max_record_bytes=-1)
-
-
-if __name__ == "__main__":
-    unittest.main()

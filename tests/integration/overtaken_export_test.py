@@ -23,7 +23,3 @@ class OvertakenExportTest(unittest.TestCase):
             missed = sorted(set(range(RECORDS)) - {int(line.split()[0]) for line in (first + out).splitlines()})
             self.assertEqual((consume.returncode, missed[-1]), (0, start - 1))
             self.assertIn(f"offsets {missed[0]} to {start - 1} of partition 0 were deleted before", errors.decode())
-
-
-if __name__ == "__main__":
-    unittest.main()

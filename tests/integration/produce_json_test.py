@@ -3,7 +3,6 @@
 import base64
 import json
 import subprocess
-import unittest
 from typing import Any
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
@@ -97,7 +96,3 @@ class ProduceJsonTest(ClusterCase):
         self.refused(0, "deletes those older than", "produce", "week", "--json", data=old)
         self.do("topic", "alter", "week", "--set", "message.timestamp.type=LogAppendTime")
         self.refused(0, "has replaced the records' timestamps", "produce", "week", "--json", data=old)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,6 @@
 """`jangada quota` on real nodes: quotas outlast restarts, hold for both APIs, and status and metrics say for whom."""
 
 import subprocess
-import unittest
 
 from tests.fixture import local_cluster
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
@@ -70,7 +69,3 @@ class QuotaTest(ClusterCase):
         for name, written in lines.items():
             self.assertEqual([line for line in read if line.startswith(name)], written)
         self.assertEqual(self.throttled(), "")
-
-
-if __name__ == "__main__":
-    unittest.main()

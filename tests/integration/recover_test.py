@@ -236,7 +236,3 @@ class RecoverGroupsTest(unittest.TestCase):
         self.assertEqual(ran.code, 0, ran)
         self.assertIn("groups", json.loads(ran.out))
         self.assertRegex(ran.err, "warning: .* could not be moved back .*group ahead has members")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -15,7 +15,6 @@ bucket as it ages, so the tests compare once more after an erasure, which delete
 import lzma
 import pathlib
 import subprocess
-import unittest
 
 from tests.fixture.backups import BucketCluster, await_upload
 from tests.fixture.releases import NEWEST_LEVEL, feature_level
@@ -139,7 +138,3 @@ class Level15DataTest(ReleasedBucketTest):
         # The topic `gone` is in the trash, which expires by the date.
         self.assertEqual([one for one in tears if "the partitions gone/0 may be torn" not in one], [])
         self.check_promoted_topics_take_records()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -110,7 +110,3 @@ class ExpiryTest(CertificateCase):
         self.assertRegex(self.cluster.members[1].last_lines(), sentence)
         self.cluster.cert("renew", "node-1")
         self.cluster.start()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -247,7 +247,3 @@ class ExplicitStepTest(unittest.TestCase):
         self.assertEqual(self.records(cluster), ["backed-up"])
         cluster.stop()
         self.mark(node, "one", "is complete in this data_dir")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -195,7 +195,3 @@ class ReusedSequencesTest(unittest.TestCase):
                 self.assertTrue(refusal.args[0].txn_requires_abort(), refusal)
                 producer.abort_transaction(WAIT)
         self.assertEqual(wait_until(self.values, WAIT, "the committed record"), ["again"])
-
-
-if __name__ == "__main__":
-    unittest.main()

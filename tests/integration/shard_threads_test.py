@@ -30,7 +30,3 @@ class ShardThreadsTest(unittest.TestCase):
 
     def test_shards_that_the_operator_asks_for_have_a_thread_each(self) -> None:
         self.assertEqual(self.threads_and_shards("shards=2"), (2, 2))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,6 @@
 
 import json
 import os
-import unittest
 
 from tests.integration.cli_harness import Cli
 from tests.integration.cluster_case import ClusterCase, new_cluster
@@ -95,7 +94,3 @@ class SlipsTest(ClusterCase):
         ran = self.jangada("produce", "timely", "--json", data=lines([json.dumps(record) for record in records]))
         self.assertRegex(ran.stderr.decode(), "stopped at line 5; 4 of .*, all before that line and none after it")
         self.assertEqual([int(value) for value in self.values("timely")], [0, 1, 2, 3])
-
-
-if __name__ == "__main__":
-    unittest.main()

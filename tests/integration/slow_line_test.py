@@ -1,6 +1,6 @@
 """One follower sits behind a slow line: it is sent every record once, and catches up about as fast as the line allows.
 
-Each node has a namespace of its own. That takes root; without it this ends with 77, which ctest calls skipped.
+Each node has a namespace of its own. That takes root.
 """
 
 import base64

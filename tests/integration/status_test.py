@@ -10,7 +10,7 @@ from typing import Any
 
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.local_cluster import Cluster, wait_until
-from tests.fixture.releases import NEWEST_LEVEL, RELEASED, feature_level
+from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, feature_level
 from tests.integration.cli_harness import SHAPES, Cli, mismatch
 
 
@@ -105,22 +105,18 @@ class StatusTest(StatusCase):
         self.assertEqual(listed["lag_records"], 1)
 
 
-if RELEASED:
-    class ReleasedNodesTest(StatusCase):
-        def test_causes_are_named_before_and_during_an_upgrade(self) -> None:
-            self.cluster.start(programs=RELEASED)
-            self.create_topic()
-            level = feature_level(self.cluster)  # a new cluster raises it before its first topic
-            self.await_status(None, '3 of 3 nodes up, 6 partitions"')
-            self.cluster.kill(3)
-            down = self.await_status("node_down", ": 6 partitions ")  # releases word the rest differently
-            self.assertRegex(down["what"], r"^node 3 (is|has been) down")
-            self.assertEqual(down["since"] is None, level == 1, "nodes of feature level 1 report no time")
-            self.cluster.start(3)
-            self.await_status(None, "upgrade_unfinished" if level < NEWEST_LEVEL else "3 of 3 nodes up")
-            self.cluster.pause(2)
-            self.await_status("node_silent", "node 2 has not answered since")
-
-
-if __name__ == "__main__":
-    unittest.main()
+@unittest.skipUnless(RELEASED, SKIP_REASON)
+class ReleasedNodesTest(StatusCase):
+    def test_causes_are_named_before_and_during_an_upgrade(self) -> None:
+        self.cluster.start(programs=RELEASED)
+        self.create_topic()
+        level = feature_level(self.cluster)  # a new cluster raises it before its first topic
+        self.await_status(None, '3 of 3 nodes up, 6 partitions"')
+        self.cluster.kill(3)
+        down = self.await_status("node_down", ": 6 partitions ")  # releases word the rest differently
+        self.assertRegex(down["what"], r"^node 3 (is|has been) down")
+        self.assertEqual(down["since"] is None, level == 1, "nodes of feature level 1 report no time")
+        self.cluster.start(3)
+        self.await_status(None, "upgrade_unfinished" if level < NEWEST_LEVEL else "3 of 3 nodes up")
+        self.cluster.pause(2)
+        self.await_status("node_silent", "node 2 has not answered since")

@@ -53,7 +53,3 @@ class StoppedNodesTest(unittest.TestCase):
         harness.wait_until(lambda: all(leader not in (None, silent) for leader, _ in self.terms().values()), 30,
                            "new leaders")
         self.produce_everywhere()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -124,7 +124,3 @@ class StrangersTest(unittest.TestCase):
 
     def test_parallel_guesses_are_answered_ever_later_on_the_grpc_port(self) -> None:
         self.guess("alice", self.grpc_admits)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,7 +5,6 @@ import pathlib
 import shutil
 import ssl
 import textwrap
-import unittest
 
 from tests.integration.tls_case import PATIENCE, TLS_PORTS, TlsCase, openssl, wait_until
 
@@ -125,7 +124,3 @@ class FilesTest(TlsCase):
         self.own.symlink_to(other)
         self.await_served((other / "tls.crt").read_text(), new)
         self.assertEqual((self.admitted(old), self.admitted(new)), ((), TLS_PORTS))
-
-
-if __name__ == "__main__":
-    unittest.main()

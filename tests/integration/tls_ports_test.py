@@ -5,7 +5,6 @@ import os
 import select
 import socket
 import ssl
-import unittest
 
 from tests.integration.tls_case import PATIENCE, TLS_PORTS, TlsCase, wait_until
 
@@ -105,7 +104,3 @@ class PortsTest(TlsCase):
             return bool(poll.poll(0))
         wait_until(lambda: all(map(is_closed, halves)), PATIENCE, "the node to close them")
         self.assertFalse(is_closed(idle))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -152,7 +152,3 @@ class TransactionsTest(ClusterCase):
         else:
             self.assertEqual((ran.returncode, ran.stdout), (5, "plain\n"), ran.stderr)
             self.assertRegex(ran.stderr, r"(?i)transaction.*(upgrade|isolation)")
-
-
-if __name__ == "__main__":
-    unittest.main()

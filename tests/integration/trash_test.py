@@ -3,7 +3,6 @@
 import socket
 import struct
 import subprocess
-import unittest
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
@@ -159,7 +158,3 @@ class FourNodesTest(TrashCase):
         self.assertEqual(self.trash(), ["pair"])
         self.do("topic", "purge", "pair")
         self.do("node", "remove", "3")
-
-
-if __name__ == "__main__":
-    unittest.main()

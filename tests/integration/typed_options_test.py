@@ -7,7 +7,6 @@ import signal
 import subprocess
 import tempfile
 import time
-import unittest
 from unittest import mock
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
@@ -160,7 +159,3 @@ class TypedOptionsTest(ClusterCase):
             self.assertEqual(ours, theirs, name)
             placings.add(frozenset(ours))
         self.assertEqual(len(placings), 3)
-
-
-if __name__ == "__main__":
-    unittest.main()

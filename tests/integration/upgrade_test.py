@@ -445,7 +445,3 @@ class MixedTlsTest(UpgradeTest):
                 read = self.client(programs, leader, "consume", "mixed")
                 self.assertTrue(read == written, f"node {leader} served {len(read)} bytes of {len(written)}, or others")
             self.assertEqual(self.cluster.leaders("mixed"), {0: leader})
-
-
-if __name__ == "__main__":
-    unittest.main()

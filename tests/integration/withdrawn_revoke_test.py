@@ -74,7 +74,3 @@ class WithdrawnRevokeTest(unittest.TestCase):
         wait_until(proxy.withdrawn.is_set, PATIENCE, "the revoke to be withdrawn")
         cluster.run("produce", "t", "--value", "after")
         self.assertEqual(member.communicate(timeout=PATIENCE)[0].split(), ["before", "after"])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -313,7 +313,3 @@ class ExamplesTest(unittest.TestCase):
                     self.assertIn("localhost:9092", path.read_text())
         self.assertEqual(played, {path for folder in (ROOT / "docs" / "examples").glob("kafka-*")
                                   for path in folder.iterdir() if path.suffix in (".py", ".java")})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,5 +1,5 @@
 """The feature `object-storage`, against real servers: ObjectStore's contract and the errors for wrong options (the
-tests S3Server* of s3_test), and a restore from MinIO under stock clients (disaster.py)."""
+tests S3Server* of objects_tests), and a restore from MinIO under stock clients (disaster.py)."""
 
 import json
 import os
@@ -20,7 +20,7 @@ def play_server(server: type[real_s3.RealS3]) -> str:
     try:
         with server() as bucket:
             access = json.dumps(bucket.for_nodes(credentials="environment")._asdict())
-            done = subprocess.run([harness.BIN / "s3_test", f"--gtest_filter={tests}", "--gtest_brief=1"],
+            done = subprocess.run([harness.BIN / "objects_tests", f"--gtest_filter={tests}", "--gtest_brief=1"],
                                   env={**os.environ, "JANGADA_S3_ACCESS": access}, capture_output=True, text=True,
                                   timeout=600, check=False)
     except (OSError, RuntimeError, subprocess.SubprocessError) as error:

@@ -17,7 +17,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("JANGADA_BUILD", ROOT / "build" / "release"))
 CPP_FOLDERS = ["include", "base", "raft", "storage", "server", "client", "tests", "docs"]
-RELEASE = "2c728e0"
+RELEASE = "a23fb6e"
 OLDER_LIST = "tests/lint/older_cpp_files.txt"
 CONFIG = ".clang-tidy"
 OLDER = [line for line in (ROOT / OLDER_LIST).read_text().splitlines() if not line.startswith("#")]
@@ -137,7 +137,3 @@ class NewFilesTest(unittest.TestCase):
         self.assertEqual(done.returncode, 1, done.stdout)
         self.assertEqual(sorted(re.findall(r"([\w.]+):\d+:\d+: error: .*explicit-constructor", done.stdout)),
                          ["alone.h", "included.h", "source.cc"], done.stdout)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,15 +1,14 @@
 """The core links base and std only, and calls no clock, thread, random device or I/O.
 
-  core_symbols_test.py LIBRARY...    libjangada_raft.a and the libraries of ours that it may link
-
 Reads with `nm` what the library defines and what it leaves to others: every symbol left must be defined by the
 other libraries named, or be one of the harmless families below.
 """
 
 import re
 import subprocess
-import sys
 import unittest
+
+from tests.fixture.local_cluster import BIN
 
 # Of the C and C++ run time: memory, strings, containers, exceptions' plumbing, arithmetic.
 HARMLESS = [
@@ -29,7 +28,8 @@ HARMLESS = [
     r"std::__once_\w+", r"std::locale::.*",
 ]
 HARMLESS = re.compile("|".join(f"(?:{pattern})" for pattern in HARMLESS))
-LIBRARIES = []
+# The core, and the libraries of ours that it may link.
+LIBRARIES = [BIN.parent / "raft" / "libjangada_raft.a", BIN.parent / "base" / "libjangada_base.a"]
 
 
 def symbols(library, defined):
@@ -58,8 +58,3 @@ class CoreSymbolsTest(unittest.TestCase):
                        "std::random_device::_M_getval()", "write", "fopen", "std::thread::join()", "rand",
                        "std::cout", "pthread_mutex_lock", "std::basic_ofstream<char>::open()"):
             self.assertIsNone(HARMLESS.fullmatch(symbol), symbol)
-
-
-if __name__ == "__main__":
-    LIBRARIES = sys.argv[1:]
-    unittest.main(argv=sys.argv[:1])

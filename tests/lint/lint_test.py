@@ -119,7 +119,3 @@ class RuleTest(unittest.TestCase):
 
     def test_unfinished(self):
         self.broken("base/a.h", GOOD + "// TODO: later\n", "open an issue")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,49 +1,33 @@
 """What the usual linters say: ruff and mypy of Python code, clang-format of C++ code.
 
-ruff reads all Python files but the older ones that pyproject.toml lists, and mypy those of them that are no tests. The
-first run installs both into build/linters, in the versions of requirements.txt, and needs Python's package registry.
+ruff reads all Python files but the older ones that pyproject.toml lists, and mypy those of them that are no tests.
+scripts/lint.sh runs this file, in the environment that has both.
 """
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
-import sys
+import sysconfig
 import tempfile
 import tomllib
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-REQUIREMENTS = pathlib.Path(__file__).with_name("requirements.txt")
-LINTERS = ROOT / "build" / "linters"
+from tests.fixture.python_clients import FOLDER, ROOT, TOOLS
+
 CPP_FOLDERS = ["include", "base", "raft", "storage", "server", "client", "tests"]
 
 
-def install() -> None:
-    """Makes the virtual environment, unless it has what requirements.txt asks for."""
-    installed = LINTERS / "installed.txt"
-    if installed.exists() and installed.read_text() == REQUIREMENTS.read_text():
-        return
-    shutil.rmtree(LINTERS, ignore_errors=True)
-    subprocess.run([sys.executable, "-m", "venv", LINTERS], check=True)
-    subprocess.run([LINTERS / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check", "--no-deps",
-                    "--requirement", REQUIREMENTS], check=True)
-    installed.write_text(REQUIREMENTS.read_text())
-
-
-def run(*words: str | pathlib.Path, stdin: str = "") -> tuple[int, str]:
+def run(*words: str | pathlib.Path, stdin: str = "", cwd: pathlib.Path = ROOT) -> tuple[int, str]:
     """The exit code, and all that was printed."""
-    done = subprocess.run(words, cwd=ROOT, input=stdin, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = subprocess.run(words, cwd=cwd, input=stdin, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     return done.returncode, done.stdout
 
 
 class PythonTest(unittest.TestCase):
-    ruff = LINTERS / "bin" / "ruff"
-    mypy = LINTERS / "bin" / "mypy"
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        install()
+    ruff = FOLDER / "bin" / "ruff"
+    mypy = FOLDER / "bin" / "mypy"
 
     def test_new_files_pass_the_linter(self) -> None:
         code, printed = run(self.ruff, "check", "--quiet", ROOT)
@@ -54,12 +38,31 @@ class PythonTest(unittest.TestCase):
         self.assertEqual(code, 0, printed)
         files = [pathlib.Path(line).relative_to(ROOT) for line in printed.splitlines() if line.endswith(".py")]
         self.assertIn(pathlib.Path(__file__).relative_to(ROOT), files)
-        # The Python package needs its generated code: tests/packages/python_package_test.py checks its types.
+        # The Python package needs its generated code: the next test checks its types.
         elsewhere = ("tests", "client/python", "docs/examples/python")
         sources = [file for file in files if not any(map(file.is_relative_to, elsewhere))]
         if sources:
             code, printed = run(self.mypy, *sources)
             self.assertEqual(code, 0, printed)
+
+    def test_the_client_its_page_and_the_service_pass_the_type_checker_for_the_oldest_python(self) -> None:
+        shown = re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs" / "python.md").read_text())
+        shown.append("import grpc\nfrom jangada.v1 import admin_pb2, admin_pb2_grpc\n"
+                     "admin = admin_pb2_grpc.AdminStub(grpc.insecure_channel('127.0.0.1:7092'))")
+        # An ignored error that is none is an error, so these lines prove that the types are more than Any.
+        wrong = ["client.produce('events', 1)  # type: ignore[arg-type]",
+                 "jangada.Producer(client).send('events', 1)  # type: ignore[arg-type]",
+                 "jangada.Producer(client, value_serializer=hex).send('events', b'')  # type: ignore[arg-type]",
+                 "text: str | None = jangada.Consumer(client, 'g', 't').poll()[0].value  # type: ignore[assignment]",
+                 "word: str | None = next(iter(jangada.Worker(client, 'q', 't'))).value  # type: ignore[assignment]",
+                 "admin.ListTopics(admin_pb2.DeleteTopicRequest())  # type: ignore[arg-type]"]
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(pathlib.Path(sysconfig.get_path("purelib"), "jangada"), folder / "jangada")
+        (folder / "page.py").write_text("\n".join([*shown, *wrong]))
+        code, printed = run(self.mypy, "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "mypy-of-package",
+                            "--python-version", "3.10", "page.py", *ROOT.glob("docs/examples/python/*_worker.py"),
+                            *(f"jangada/{file.name}" for file in folder.glob("jangada/*.py")), cwd=folder)
+        self.assertEqual(code, 0, printed)
 
     def test_bad_code_is_found(self) -> None:
         code, printed = run(self.ruff, "check", "--stdin-filename", "scripts/lib/new.py", "-", stdin="import os\n")
@@ -82,12 +85,8 @@ class CppTest(unittest.TestCase):
     def test_files_are_formatted(self) -> None:
         files = sorted(str(path) for folder in CPP_FOLDERS for path in (ROOT / folder).rglob("*")
                        if path.suffix in (".h", ".cc"))
-        cores = os.cpu_count() or 1
+        cores = int(os.environ.get("JOBS", 1))
         jobs = [subprocess.Popen(["clang-format-19", "--dry-run", "--Werror", *files[part::cores]],
                                  text=True, stderr=subprocess.PIPE) for part in range(cores)]
         found = "".join(job.communicate()[1] for job in jobs)
         self.assertFalse(found, f"{found}\nscripts/check.sh --fix formats every file")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -212,7 +212,3 @@ class ReceiptsTest(ComparisonCase):
         self.receipts.receive("member", self.transaction(Fate.ABORTED)[0])
         self.history.accept_loss(0, tears_transactions=True)
         self.expect([], "phantom")
-
-
-if __name__ == "__main__":
-    unittest.main()

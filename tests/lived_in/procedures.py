@@ -1,9 +1,11 @@
 """Steps of the manual that several tests take, and the test case that lends them one lived-in cluster."""
 
 import faulthandler
+import functools
 import pathlib
 import shutil
 import subprocess
+import sys
 import unittest
 from typing import ClassVar
 
@@ -13,7 +15,7 @@ from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.cluster import LivedInCluster
 
 # Then the program prints the stacks of its threads and ends, also if a library hangs with the interpreter's lock.
-PROCEDURE_SECONDS = 600
+PROCEDURE_SECONDS = 1500
 # So every procedure meets tails, chunks and sweeps.
 BUCKET_INTERVALS = ("object_storage.interval_ms=1000", "object_storage.chunk_age_ms=10000",
                     "object_storage.delete_delay_ms=40000")
@@ -46,6 +48,7 @@ class ProcedureCase(unittest.TestCase):
     def run(self, result: unittest.TestResult | None = None) -> unittest.TestResult | None:
         procedure = getattr(self, self._testMethodName)
 
+        @functools.wraps(procedure)  # which keeps the mark of a skip
         def checked() -> None:
             self.cluster = type(self)._shared = self._shared or self.new_cluster().__enter__()
             try:
@@ -57,7 +60,7 @@ class ProcedureCase(unittest.TestCase):
                 self.tearDownClass()
                 raise
         setattr(self, self._testMethodName, checked)
-        faulthandler.dump_traceback_later(PROCEDURE_SECONDS, exit=True)
+        faulthandler.dump_traceback_later(PROCEDURE_SECONDS, exit=True, file=sys.__stderr__)
         try:
             return super().run(result)
         finally:

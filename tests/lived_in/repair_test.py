@@ -4,7 +4,6 @@ import copy
 import re
 import shutil
 import time
-import unittest
 
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.local_cluster import wait_until
@@ -153,7 +152,3 @@ class BackupTest(ProcedureCase):
 
         cluster.restart(1)  # a node that starts must find the original too
         self.assertEqual([node["peers"] for node in cluster.json("cluster", "nodes")["nodes"]], addresses)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,6 @@
 import json
 import signal
 import subprocess
-import unittest
 
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE
@@ -107,7 +106,3 @@ class RoutineTest(ProcedureCase):
             cluster.do("produce", "restored", str(file), "--json")
             self.assertEqual(contents(cluster.do("consume", "restored", "-o", "json")), contents(export), topic)
             cluster.do("topic", "delete", "restored", "--purge")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,5 @@
 """The procedures of docs/scaling.md, on the lived-in cluster."""
 
-import unittest
-
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.features.compaction import PRICES
@@ -78,7 +76,3 @@ class ScalingTest(ProcedureCase):
                 self.move(node)
             cluster.start()
             cluster.await_caught_up()
-
-
-if __name__ == "__main__":
-    unittest.main()

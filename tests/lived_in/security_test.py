@@ -3,7 +3,6 @@
 import shutil
 import socket
 import ssl
-import unittest
 
 from tests.fixture.closed_cluster import CLOSED, TRANSITION, ClosedCluster, Identity
 from tests.fixture.local_cluster import wait_until
@@ -91,7 +90,3 @@ class SecurityTest(ProcedureCase):
         self.shut_a_user_out()
         self.cluster.check()
         self.replace_the_authority()
-
-
-if __name__ == "__main__":
-    unittest.main()

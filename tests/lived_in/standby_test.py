@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import unittest
 
 from tests.fixture.closed_cluster import Identity
 from tests.fixture.local_cluster import Cluster
@@ -61,7 +60,3 @@ class StandbyTest(ProcedureCase):
                 standby.run("mirror", "demote", "--topics", TOPICS, "--yes")
                 self.cut_over(back, away)
             home.do("mirror", "demote", "--topics", DEMOTED)
-
-
-if __name__ == "__main__":
-    unittest.main()

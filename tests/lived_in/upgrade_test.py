@@ -62,7 +62,3 @@ class UpgradeTest(ProcedureCase):
         self.assertEqual(feature_level(cluster), NEWEST_LEVEL)
         cluster.kill(1, 2, 3)
         cluster.start()
-
-
-if __name__ == "__main__":
-    unittest.main()

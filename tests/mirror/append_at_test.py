@@ -97,7 +97,3 @@ class AppendAtTest(unittest.TestCase):
                 with self.assertRaisesRegex(jangada.JangadaError, "older program"):
                     client.append_at(self.topic, 0, 5, [jangada.Message("wrong")])
                 self.assertEqual(list(client.consume(self.topic)), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

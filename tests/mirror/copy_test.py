@@ -7,7 +7,6 @@ import socket
 import socketserver
 import struct
 import threading
-import unittest
 
 import confluent_kafka
 import grpc
@@ -314,7 +313,3 @@ class CopyTest(MirrorCase):
             self.assertIn(f"{self.name}/0 at offset 1: only the copy has this value of its key", said)
             self.assertEqual([one["needs_verify"] for one in mirror.partitions().values()], [True, False])
         self.here.delete_topic(self.name)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,7 +4,6 @@ import json
 import ssl
 import struct
 import subprocess
-import unittest
 
 import confluent_kafka
 import jangada
@@ -249,7 +248,3 @@ class CutOverTest(MirrorCase):
             self.assertIn("leave it out of --groups", self.refusal(closed.command("promote")))
             closed.promote("--groups", "seen")
         self.assertNotIn(password, closed.log())
-
-
-if __name__ == "__main__":
-    unittest.main()

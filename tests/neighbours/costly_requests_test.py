@@ -151,7 +151,3 @@ class CostlyRequestsTest(unittest.TestCase):
         self.send_to_grpc(greedy, has_rights=True)
         self.send_to_kafka(greedy, has_rights=True)  # which deletes the topic at last
         self.check()
-
-
-if __name__ == "__main__":
-    unittest.main()

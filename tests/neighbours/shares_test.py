@@ -116,7 +116,3 @@ class SharesTest(unittest.TestCase):
         lines = [json.loads(line) for line in log.read_text().splitlines()]
         self.assertIn(("CommitOffsets", "modest-reset"), [(line["action"], line.get("resource")) for line in lines])
         self.assertEqual([line["action"] for line in lines].count("Scrub"), 1, "asking how far it is changes nothing")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -138,7 +138,3 @@ class ThrottledTest(unittest.TestCase):
         self.assertLessEqual({status for acks, status in ends if acks < each}, {"RESOURCE_EXHAUSTED"})
         written = self.cluster.run("consume", "bulk", "--format", "%o\\n").split()
         self.assertEqual(len(written), sum(acks for acks, _ in ends))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,7 +6,6 @@ import signal
 import stat
 import subprocess
 import time
-import unittest
 import urllib.request
 
 from tests.fixture.closed_cluster import ADMIN
@@ -126,7 +125,3 @@ class LoginTest(CommandLineCase):
         login.send_signal(signal.SIGINT)
         self.finish(login, code=130)
         self.assertEqual(list(self.sessions.glob("*.json")), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,7 +4,6 @@ import json
 import socket
 import subprocess
 import time
-import unittest
 
 from tests.fixture.identity_provider import IdentityProvider
 from tests.fixture.local_cluster import wait_until
@@ -155,7 +154,3 @@ class CppClientTest(CommandLineCase):
         self.assertIn("deny", self.cluster.run("acl", "list", "User:oidc:bob"))
         self.assertIn("deleted 4 ACLs", self.cluster.run("acl", "delete", "oidc:bob", "Group:oidc:pay"))
         self.refused("Group:oidc:NAME", "acl", "allow", "group:pay", "--producer", "--topic", "t", code=2)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,7 +5,6 @@ import pathlib
 import re
 import tempfile
 import time
-import unittest
 import urllib.request
 from typing import Any
 
@@ -148,7 +147,3 @@ class RecipesTest(CommandLineCase):
         self.expire_token()
         self.refused("needs --oidc-client-secret-file in each command", "whoami")
         self.assertEqual(json.loads(self.jangada("logout", "-o", "json", *secret))["revoked"], True)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -177,7 +177,3 @@ class KeysTest(unittest.TestCase):
                                  capture_output=True, text=True, timeout=PATIENCE, check=False)
             self.assertNotEqual(ran.returncode, 0, mistake)
             self.assertIn(sentence, ran.stderr, mistake)
-
-
-if __name__ == "__main__":
-    unittest.main()

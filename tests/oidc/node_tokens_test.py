@@ -243,7 +243,3 @@ class PlaintextTest(unittest.TestCase):
         context.check_hostname = False
         with contextlib.closing(KafkaConnection(f"{self.ADDRESS}:{cluster.port('kafka')}", context)) as connection:
             self.assertIsInstance(connection.log_in(provider.token("alice")), int)
-
-
-if __name__ == "__main__":
-    unittest.main()

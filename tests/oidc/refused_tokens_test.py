@@ -1,6 +1,5 @@
 """Tokens that a trusted provider has signed, and that a node must refuse all the same."""
 
-import unittest
 from typing import Any
 
 from tests.oidc.command_line_case import CommandLineCase
@@ -39,7 +38,3 @@ class RefusedTokensTest(CommandLineCase):
     def test_only_an_access_token_without_audience_passes_by_its_client_id(self) -> None:
         for claims in ({"aud": None, "token_use": "id"}, {"aud": None}, {"aud": "another", "token_use": "access"}):
             self.refused("audience is", "whoami", *self.token_file(claims | {"client_id": "jangada"}))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -124,7 +124,3 @@ class ContentsTest(unittest.TestCase):
         self.assertEqual(set(re.findall(rf" -c {re.escape(str(ROOT))}/(client(?=/(?!cli/))|\S+)/", commands)),
                          {"base", "client", "storage/record_batch"})
         self.assertNotRegex(commands, "-Werror|-O2|rocksdb")
-
-
-if __name__ == "__main__":
-    unittest.main()

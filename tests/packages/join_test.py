@@ -180,7 +180,3 @@ class JoinTest(unittest.TestCase):
         for line in ("cluster.seed_nodes: 1@127.0.0.2:6092,11@127.0.0.1:6093", "grpc.listen: 127.0.0.2:7092",
                      "kafka.listen: 0.0.0.0:9", "kafka.advertised: 127.0.0.2:9", "http.listen: 127.0.0.1:8092"):
             self.assertIn(line, printed.splitlines())
-
-
-if __name__ == "__main__":
-    unittest.main()

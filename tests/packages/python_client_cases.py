@@ -185,7 +185,3 @@ class HostsFileTest(unittest.TestCase):
             cluster = self.enterContext(Cluster(nodes=1, offset=0))
             with jangada.Client(f"{silent_dns.HOST}:{cluster.port('grpc')}", timeout=20) as client:
                 self.assertEqual(client.topics(), {})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,7 +5,6 @@ import contextlib
 import itertools
 import re
 import threading
-import unittest
 from typing import Any
 from unittest import mock
 
@@ -305,7 +304,3 @@ class ConsumerTest(ClusterCase):
 
         asyncio.run(asyncio.wait_for(work(), WAIT))
         self.assertEqual(self.committed(), {0: 2})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -12,7 +12,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-import unittest
 import urllib.request
 
 from tests.packages.python_support import SMALL, WAIT, ClusterCase
@@ -255,7 +254,3 @@ class DeploymentTest(ClusterCase):
         for method in ("fork", "forkserver", "spawn"):
             self.run_program(HEAD + POOLS, method)
         self.assertEqual(self.likes(), 30)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -79,7 +79,3 @@ class FailureTest(unittest.TestCase):
             self.poll_until(consumer, lambda: b"new 3" in self.read)
         self.assertEqual(self.read, [b"kept", b"lost", b"lost", b"new 1", b"new 2", b"new 3"])
         self.assertIn("goes back from offset 3 to 1", "".join(logged.output))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,7 @@
   python3 -m tests.fixture.python_clients tests/packages/python_model_cases.py [--seed N] [--seeds N] [--steps N]
 
 Calls are cancelled at each of their waits in turn, callbacks fail, answers are lost, nodes hang and the process forks.
-A seed fixes the program's steps, but not their timing. ctest runs one short seed.
+A seed fixes the program's steps, but not their timing. pytest runs one short seed.
 """
 
 import argparse
@@ -16,6 +16,7 @@ import logging
 import os
 import random
 import signal
+import sys
 import threading
 import time
 import traceback
@@ -308,12 +309,12 @@ async def run_seed(cluster: LinkedCluster, api: Any, seed: int, steps: int) -> N
     print(program.name, dict(program.seen), flush=True)
 
 
-def main() -> None:
+def main(arguments: list[str]) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seed", type=int, default=1, help="the first one")
     parser.add_argument("--seeds", type=int, default=1)
     parser.add_argument("--steps", type=int, default=80, help="of each seed, with each of the two APIs")
-    options = parser.parse_args()
+    options = parser.parse_args(arguments)
     logging.getLogger("jangada").setLevel(logging.ERROR)
     with LinkedCluster([*SMALL, "transactions.partitions=1"]) as cluster:
         for seed in range(options.seed, options.seed + options.seeds):
@@ -321,5 +322,9 @@ def main() -> None:
                 asyncio.run(run_seed(cluster, api, seed, options.steps))
 
 
+def test_one_short_seed() -> None:
+    main([])
+
+
 if __name__ == "__main__":
-    main()
+    main(sys.argv[1:])

@@ -224,7 +224,3 @@ class ProducerTest(ClusterCase):
             self.assertRaisesRegex(ValueError, next(iter(options)), Producer, self.client, **options)
         self.assertRaisesRegex(ValueError, "transactional_id", Producer(self.client).begin_transaction)
         self.refused("RECORD_TOO_LARGE", Producer(self.client).send, self.topic, bytes(17 << 20))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -104,7 +104,3 @@ class SecurityTest(unittest.TestCase):
         for options in ({"user": "alice"}, {"password": "x"}, {"tls_ca": key}, {"tls_key": key}, {"tls_dir": "missing"},
                         {"tls_cert": self.cluster.ca_file, "tls_key": key}, {"user": "a", "password_file": "missing"}):
             self.assertRaises(ValueError, self.client, **options)
-
-
-if __name__ == "__main__":
-    unittest.main()

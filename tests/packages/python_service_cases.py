@@ -13,7 +13,6 @@ import re
 import signal
 import threading
 import traceback
-import unittest
 from collections.abc import Callable
 from typing import Any
 from unittest import mock
@@ -349,7 +348,3 @@ class ForkTest(OneNodeCase):
         self.in_child(work)
         transactional.commit_transaction()
         self.assertEqual((self.read(member, 1), next(records).value, events), ([b"second"], b"second", []))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -219,7 +219,3 @@ class TokenTest(unittest.TestCase):
             for source, name in [({}, "billing"), ({"token_callback": lambda: self.provider.token("eve")}, "eve")]:
                 with Client(self.cluster.addresses(), **source) as plain:  # without TLS, as this is loopback
                     self.assertEqual(plain.whoami(), f"User:oidc:{name}")
-
-
-if __name__ == "__main__":
-    unittest.main()

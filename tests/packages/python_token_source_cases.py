@@ -200,7 +200,3 @@ class SourceTest(unittest.TestCase):
             self.assertEqual(caught.exception.retriable, retriable)
             self.assertIs(tokens.get("another node", WAIT), token)
             self.assertNotIn(token.text, repr(token))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -12,7 +12,6 @@ import sys
 import tempfile
 import threading
 import time
-import unittest
 from typing import Any
 
 import grpc
@@ -242,7 +241,3 @@ class TransactionTest(ClusterCase):
         for account in range(10):
             booked = [entry["id"] for entry in entries if entry["id"] % 10 == account]
             self.assertEqual(booked, sorted(booked))
-
-
-if __name__ == "__main__":
-    unittest.main()

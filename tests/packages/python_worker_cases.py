@@ -371,7 +371,3 @@ class ClosedNodeTest(WorkerCase):
         wait_until(lambda: worker._receiver._stream not in (stream, None), WAIT, "a stream with a new token")
         job.ack().result(WAIT)
         self.refused("PERMISSION_DENIED", Worker(client, "others", "jobs").poll)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -105,7 +105,3 @@ class ServiceManagerTest(unittest.TestCase):
         self.hear("STOPPING=1")
         self.assertEqual(self.node.wait(60), 0)
         self.assertRegex(self.node.log.read_text(), r"(?m)^\d{4}-\S+ info listening ")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -214,7 +214,3 @@ class ShareGroupsTest(unittest.TestCase):
         seen = self.work(self.worker("paced", client_id="paced"), lambda seen: len(seen) >= 8)
         self.assertGreater(time.monotonic() - began, 2)
         self.assertEqual([one.delivery_count() for one in seen], [1] * 8)
-
-
-if __name__ == "__main__":
-    unittest.main()

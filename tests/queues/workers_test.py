@@ -250,7 +250,3 @@ class ThreeNodesTest(WorkersCase):
         self.assertRaisesRegex(RuntimeError, "has workers", self.cluster.run, *delete)
         worker.close()
         self.cluster.run(*delete)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -92,7 +92,3 @@ class LintTest(unittest.TestCase):
         result = self.lint("good.cc", path=str(self.folder / "empty"))
         self.assertEqual(result.returncode, 1)
         self.assertIn("scripts/setup.sh --lint", result.stdout)
-
-
-if __name__ == "__main__":
-    unittest.main()

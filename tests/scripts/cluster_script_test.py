@@ -195,7 +195,3 @@ class ClusterScriptTest(unittest.TestCase):
         while self.state(1) != "stopped" and time.monotonic() < deadline:
             time.sleep(0.02)
         self.assertEqual(self.state(1), "stopped")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -41,7 +41,3 @@ class CompileTest(unittest.TestCase):
             self.precompile(checkout, "Old")
         self.precompile("a", "OfA")
         self.precompile("b", "OfB")
-
-
-if __name__ == "__main__":
-    unittest.main()

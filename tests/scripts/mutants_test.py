@@ -253,7 +253,3 @@ class TrialsTest(unittest.TestCase):
     def test_a_program_that_knows_no_mutants_ends_the_trials(self):
         with self.assertRaisesRegex(SystemExit, "no such option"):
             self.table(FakeMutant("unknown"))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,8 +6,8 @@ import unittest
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "scripts"
 # The others build what knows their options.
-NAMES = ["arm64.sh", "bench.sh", "build.sh", "check.sh", "cluster.sh", "demo.sh", "fuzz.sh", "kubernetes.sh", "measure.sh",
-         "package.sh", "setup.sh", "test.sh"]
+NAMES = ["arm64.sh", "bench.sh", "build.sh", "check.sh", "cluster.sh", "demo.sh", "fuzz.sh", "kubernetes.sh", "lint.sh",
+         "measure.sh", "package.sh", "setup.sh", "test.sh"]
 
 
 def run(name, *words):
@@ -34,6 +34,19 @@ class ScriptsTest(unittest.TestCase):
         result = run("test.sh", "release", "-R", "base_test", "--no-such-option")
         self.assertEqual(result.returncode, 2, result.stdout)
 
+    def test_test_sh_refuses_quick_with_all(self):
+        self.assertEqual(run("test.sh", "--quick", "--all").returncode, 2)
+
+    def test_the_programs_need_none_of_the_packages_of_the_tests(self):
+        few, every = (set(run("setup.sh", "--list", *words).stdout.split()) for words in (["--programs"], []))
+        self.assertIn("librocksdb-dev", few)
+        self.assertLessEqual({"zsh", "nftables", "libgtest-dev", "python3-pytest"}, every - few)
+
+    def test_jobs_fit_the_cores_and_the_memory(self):
+        for mib, jobs in ((100, 1), (3500, 3), (64000, 16)):
+            script = f'source "$0"; nproc() {{ echo 8; }}; available_mib() {{ echo {mib}; }}; jobs_that_fit 2 1024'
+            self.assertEqual(int(subprocess.check_output(["bash", "-c", script, SCRIPTS / "lib" / "common.sh"])), jobs)
+
     def test_fuzz_sh_refuses_an_unknown_target_with_the_list(self):
         known = run("fuzz.sh", "--list").stdout.split()
         self.assertIn("kafka_frame", known)
@@ -46,7 +59,3 @@ class ScriptsTest(unittest.TestCase):
         for time in ["", "0", "-1", "many"]:
             with self.subTest(time):
                 self.assertEqual(run("fuzz.sh", "codecs", "--minutes", time).returncode, 2)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -55,7 +55,3 @@ class CoverageTest(unittest.TestCase):
         share, text = self.report()
         self.assertEqual(share, 0)
         self.assertIn("0 of 6 lines", text)
-
-
-if __name__ == "__main__":
-    unittest.main()

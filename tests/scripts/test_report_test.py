@@ -9,9 +9,9 @@ import unittest
 
 REPORT = pathlib.Path(__file__).resolve().parents[2] / "scripts" / "lib" / "test_report.py"
 
-GOOD = '<testcase name="a" classname="T" status="run"/>'
-FAILED = '<testcase name="b" classname="T" status="run"><failure message="no"/></testcase>'
-SKIPPED = '<testcase name="c" classname="T" status="run"><skipped message="x"><![CDATA[f.cc:1\n%s\n]]></skipped></testcase>'
+GOOD = '<testcase name="a" classname="T"/>'
+FAILED = '<testcase name="b" classname="T"><failure message="no"/></testcase>'
+SKIPPED = '<testcase name="c" classname="T"><skipped message="%s"/></testcase>'
 
 
 class TestReportTest(unittest.TestCase):
@@ -23,7 +23,7 @@ class TestReportTest(unittest.TestCase):
         (self.results / "allowed.txt").write_text("# a comment\nneeds root\n")
 
     def program(self, name, status, *cases, text=None):
-        """One entry of ctest, with GoogleTest's report if it wrote one."""
+        """One entry of ctest, with pytest's report if it wrote one."""
         self.entries += f'<testcase name="{name}" status="{status}"/>'
         if cases or text is not None:
             whole = f"<testsuites><testsuite>{''.join(cases)}</testsuite></testsuites>"
@@ -61,10 +61,10 @@ class TestReportTest(unittest.TestCase):
         self.assertIn("  later\n  last\n", self.printed)
         self.assertNotIn("early", self.printed)
 
-    def test_program_that_did_not_run_fails_under_ci(self):
+    def test_program_that_did_not_run_fails(self):
         self.program("one_test", "run", GOOD)
         self.program("two_test", "notrun")
-        self.assertEqual(self.report(ci=True), (1, "1 passed, 1 failed"))
+        self.assertEqual(self.report(), (1, "1 passed, 1 failed"))
 
     def test_skip_fails_only_under_ci(self):
         self.program("one_test", "run", GOOD, SKIPPED % "no such device")
@@ -75,6 +75,21 @@ class TestReportTest(unittest.TestCase):
         self.program("one_test", "run", GOOD, SKIPPED % "needs root, to mount a file system")
         self.assertEqual(self.report(ci=True), (0, "1 passed, 0 failed"))
 
+    def test_a_skipped_cpp_case_is_named_with_its_reason(self):
+        self.program("one_test", "run")
+        self.entries += '<testcase name="a.B.C" status="notrun"><system-out>f.cc:1: Skipped\nneeds root\n</system-out></testcase>'
+        self.assertEqual(self.report(ci=True), (0, "1 passed, 0 failed"))
+        self.assertIn("skipped: a.B.C: needs root\n", self.printed)
+
+    def test_a_case_that_pytest_skips_has_not_passed(self):
+        (self.results / "one_test.py").write_text("import unittest\nclass OneTest(unittest.TestCase):\n"
+                                                  "    def test_a(self): pass\n    def test_b(self): self.skipTest('lazy')\n")
+        subprocess.run([sys.executable, "-m", "pytest", "--junit-xml=one_test.xml"], cwd=self.results, capture_output=True, check=True)
+        self.program("one_test", "run")
+        self.assertEqual(self.report(), (0, "1 passed, 0 failed"))
+        self.assertIn("skipped: one_test: test_b: lazy", self.printed)
+        self.assertEqual(self.report(ci=True), (1, "1 passed, 1 failed"))
+
     def test_abandoned_calls_are_listed_and_a_hang_is_a_failure(self):
         self.program("one_test", "run", GOOD)
         (self.results / "abandoned-calls.txt").write_text("library: deadlocked\nhang: unexplained\n")
@@ -83,7 +98,3 @@ class TestReportTest(unittest.TestCase):
 
     def test_nothing_run_is_no_success(self):
         self.assertEqual(self.report()[0], 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

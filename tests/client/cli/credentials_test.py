@@ -172,7 +172,3 @@ class CredentialsTest(unittest.TestCase):
         for process in (writer, reader):
             self.assertRegex(process.communicate("refused\n", 60)[1], "password")
             self.assertEqual(process.returncode, 5)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -34,7 +34,3 @@ class ManualTest(unittest.TestCase):
                     for line in page.splitlines() if line.startswith("#")}
         for anchor in re.findall(r"\]\(#([^)]+)\)", page):
             self.assertIn(anchor, headings)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -39,7 +39,3 @@ class WaitTest(unittest.TestCase):
         ran = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(ran.returncode, 4, ran)
         self.assertEqual(json.loads(ran.stdout)["missing"], ["node 2 has not started yet"])
-
-
-if __name__ == "__main__":
-    unittest.main()

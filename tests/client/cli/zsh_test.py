@@ -56,7 +56,3 @@ class ZshTest(unittest.TestCase):
     def test_as_a_file_of_fpath(self) -> None:
         (self.home / "_jangada").write_bytes(subprocess.check_output([BIN / "jangada", "completion", "zsh"]))
         self.assert_completes(f"fpath=(~ $fpath)\n{SETUP}")
-
-
-if __name__ == "__main__":
-    unittest.main()

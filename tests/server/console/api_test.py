@@ -6,11 +6,11 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 
 from tests.fixture.local_cluster import BIN, ROOT, Cluster
+from tests.fixture.namespaces import run_this_test_within
 from tests.server.console.console_client import Client, encoded
 
 MANUAL = (ROOT / "docs" / "console.md").read_text()
@@ -105,8 +105,7 @@ class NodeTest(unittest.TestCase):
             unshare = ["unshare", "--net", *(["--map-root-user"] if os.geteuid() else [])]
             if subprocess.run([*unshare, "true"]).returncode != 0:
                 self.skipTest("needs root, or user namespaces")
-            subprocess.run([*unshare, sys.executable, __file__, self.id().removeprefix("__main__.")],
-                           env={**os.environ, "JANGADA_OWN_NETWORK": "1", "PYTHONPATH": str(ROOT)}, check=True)
+            run_this_test_within(unshare, {**os.environ, "JANGADA_OWN_NETWORK": "1"})
             return
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         everywhere = ["http.listen=0.0.0.0:8092", "http.advertised=127.0.0.1:8092",
@@ -146,7 +145,3 @@ class NodeTest(unittest.TestCase):
             self.assertEqual(Client(cluster.port("http"), source="127.0.0.2").topics(), ["quiet"])
             self.assertEqual(client.send("/healthz").status, 200)
             cluster.stop()  # raises unless the node ends well
-
-
-if __name__ == "__main__":
-    unittest.main()

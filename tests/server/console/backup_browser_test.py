@@ -31,7 +31,3 @@ class BackupConsoleTest(unittest.TestCase):
         page.expect(".causes .warning", "running")
         page.assert_fits_a_phone()
         self.assertEqual(page.errors(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

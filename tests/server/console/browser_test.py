@@ -31,7 +31,8 @@ class OtherSite(http.server.BaseHTTPRequestHandler):
 class ConsoleTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        settings = ["groups.partitions=1", "transactions.partitions=1", "shards=1"]
+        settings = ["groups.partitions=1", "transactions.partitions=1", "shards=1",
+                    "trash.min_free_bytes=0"]  # the trash must not depend on how full the disk is
         cls.cluster = cls.enterClassContext(Cluster(settings=settings))
         cls.api = Client(cls.cluster.port("http"))
         cls.url = f"http://{cls.cluster.address(1, 'http')}/"
@@ -494,7 +495,3 @@ class ConsoleTest(unittest.TestCase):
             });""")
         self.assertEqual(rates, [60, 5])
         self.page.expect("figure", "B/s")
-
-
-if __name__ == "__main__":
-    unittest.main()

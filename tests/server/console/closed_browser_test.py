@@ -184,7 +184,3 @@ class ClosedConsoleTest(unittest.TestCase):
         # Without a window the browser cannot ask for the password, and gives up.
         status = page.script("return fetch('api/v1/Auth/WhoAmI', {method: 'POST'}).then((answer) => answer.status)")
         self.assertEqual(status, 401)
-
-
-if __name__ == "__main__":
-    unittest.main()

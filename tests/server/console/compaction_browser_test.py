@@ -46,7 +46,3 @@ class CompactionConsoleTest(unittest.TestCase):
         page.press("Show")
         page.expect_all(OFFSETS, left[1:])
         self.assertEqual(page.errors(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -201,7 +201,3 @@ class DecodeApiTest(unittest.TestCase):
         wait_until(lambda: ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text(), 60, "the decoder's end")
         self.assertEqual(self.avro("int", b"\x04"), ["2"])
         self.assertFalse(pathlib.Path(f"/proc/{pid}").exists())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -179,7 +179,3 @@ class DecodingConsoleTest(unittest.TestCase):
         saved = page.until(lambda: file.exists() and file.read_text(), file.name)
         self.assertEqual(json.loads(saved), json.loads(self.cluster.run("consume", "raw", "-o", "json")))
         self.assertIn(encoded(b"a\xff"), saved)
-
-
-if __name__ == "__main__":
-    unittest.main()

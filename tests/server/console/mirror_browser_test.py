@@ -30,7 +30,3 @@ class MirrorConsoleTest(unittest.TestCase):
         page.expect(".bar", "This topic was promoted")
         page.expect("button", "Produce record")
         self.assertEqual(page.errors(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -61,7 +61,3 @@ class SignInBrowserTest(unittest.TestCase):
         sign_out(page)
         page.press("Sign in again")
         page.expect_all("h1", ["Sign in"])
-
-
-if __name__ == "__main__":
-    unittest.main()

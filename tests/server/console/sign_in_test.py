@@ -363,7 +363,3 @@ class BehindAProxyTest(SignInCase):
             self.cluster.start(settings=[setting], wait=False)
             self.assertNotIn(self.cluster.members[1].wait(PATIENCE), (0, None))
             self.assertRegex(self.cluster.members[1].last_lines(20), f"{setting.partition('=')[0]}: .*{words}")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -394,7 +394,3 @@ class ForwardingTest(AccessCase):
         for asker, topic in ((self.admin, "spread"), (client, "TOPIC")):
             wait_until(lambda asker=asker, topic=topic: asker.status("ClusterStatus/GetStatus") == "OK"
                        and f"topic alter {topic}" in str(asker.call("ClusterStatus/GetStatus")), 60, "the advice")
-
-
-if __name__ == "__main__":
-    unittest.main()

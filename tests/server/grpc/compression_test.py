@@ -80,7 +80,3 @@ class CompressionTest(unittest.TestCase):
         node.cancel()
         unknown.cancel()
         self.assertEqual(self.cluster.members[1].wait(PATIENCE), 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

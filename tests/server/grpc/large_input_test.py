@@ -48,7 +48,3 @@ class LargeInputTest(unittest.TestCase):
             while not call.ended:
                 call.read_frame()
             self.assertLess(self.peak_memory() - before, len(plain) // 2, encoding)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,9 +1,8 @@
 """The alert rules and the dashboard of deploy/: promtool accepts them, they ask only for metrics that docs/metrics.md
-lists (which metrics_test holds to what a node prints), and each alert fires in its incident and in no other.
+lists (which monitoring_tests holds to what a node prints), and each alert fires in its incident and in no other.
 """
 
 import json
-import os
 import pathlib
 import re
 import string
@@ -13,7 +12,7 @@ import unittest
 from collections.abc import Sequence
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-TOOLS = pathlib.Path(os.environ.get("JANGADA_BIN", ROOT / "build" / "release" / "bin")).parent / "tools"
+TOOLS = ROOT / "build" / "tools"  # scripts/lib/test_tools.sh puts promtool there
 RULES = ROOT / "deploy" / "prometheus-alerts.yml"
 DASHBOARD = ROOT / "deploy" / "grafana-dashboard.json"
 Series = list[dict[str, str]]
@@ -148,10 +147,6 @@ def side_by_side(common: dict[str, str], label: str, only: set[str] | None = Non
 
 
 class AlertsTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls) -> None:
-        subprocess.run([ROOT / "scripts" / "lib" / "promtool.sh", TOOLS], check=True, timeout=240)
-
     def promtool(self, *words: str, text: str) -> None:
         path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "input.yml"
         path.write_text(text)
@@ -220,7 +215,3 @@ class AlertsTest(unittest.TestCase):
         asked = set(re.findall(r"\b(?:jangada|process)_\w+", RULES.read_text() + DASHBOARD.read_text()))
         self.assertGreater(len(asked), 20)
         self.assertEqual(asked - known, set())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,10 +1,9 @@
-"""The backup's commands and metrics, on single nodes with a stand-in for S3; run by integration/cli_test.py."""
+"""The backup's commands and metrics, on single nodes with a stand-in for S3; run by cli_test.py."""
 
 import json
 import pathlib
 import re
 import tempfile
-import unittest
 
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.local_cluster import Cluster, wait_until
@@ -200,7 +199,3 @@ class BackupCommandsTest(CliTest):
                     for name in re.findall(r'"(\w+(?:Backup|Restore))"', line)]
         wait_until(lambda: "EraseBackup" in audited(), PATIENCE_SECONDS, "the audit log")
         self.assertEqual(audited()[-4:], ["ApplyRestore", "TakeOverBackup", "VerifyBackup", "EraseBackup"])
-
-
-if __name__ == "__main__":
-    unittest.main()
