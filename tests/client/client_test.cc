@@ -124,7 +124,8 @@ TEST_F(ClientTest, ANodeThatIsCutOffFromTheOthersIsPassedOver) {
   nodes_[1]->broker.ForgetLeaders();  // whom a client asks first
   EXPECT_NE(client_->DescribeCluster(kCallTimeoutMs)->controller, 0);
   const auto fresh = [this] { return *Client::Make(options_); };
-  EXPECT_TRUE(fresh()->DescribePartitions({"t"}, kCallTimeoutMs)->front().from_leader);
+  // Node 1 uses up a share of these two timeouts, so longer ones would slow the test.
+  EXPECT_TRUE(fresh()->DescribePartitions({"t"}, 10'000)->front().from_leader);
   EXPECT_TRUE(fresh()->DeleteTopic("u", 2'000).ok());
 
   const auto producing = fresh();
