@@ -46,5 +46,5 @@ jobs_that_fit() {
   echo $((by_memory < 1 ? 1 : by_memory < by_cores ? by_memory : by_cores))
 }
 
-# How many compilers or linters to run at once. A file that includes gRPC's headers takes about 1.5 GiB.
-compiler_jobs() { echo "${JOBS:-$(jobs_that_fit 1 1536)}"; }
+# How many compilers or linters to run at once. The largest files take nearly 2 GiB.
+compiler_jobs() { echo "${JOBS:-$(jobs_that_fit 1 2048)}"; }

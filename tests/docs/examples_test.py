@@ -19,6 +19,7 @@ from tests.docs.workshop import harness, python_clients
 
 EXAMPLES = workshop.ROOT / "docs" / "examples"
 COUNT, PER_SECOND = 1500, 400
+CHANCE = random.Random(1)
 KILL_AFTER = 300  # payments that were read
 KILL_ROUNDS = int(os.environ.get("KILL_ROUNDS", "1"))  # more make a long run of the mixed group
 
@@ -191,7 +192,7 @@ class ExamplesTest(unittest.TestCase):
                 worker.send_signal(signal.SIGSTOP)
                 pay()
                 worker.send_signal(signal.SIGCONT)
-                time.sleep(random.uniform(0, 0.02))
+                time.sleep(CHANCE.uniform(0, 0.02))
                 worker.send_signal(signal.SIGSTOP)
                 state = json.loads(cluster.run("transaction", "describe", "booking-cpp", "-o", "json"))
                 if state["state"] == "ongoing" and "ledger" in str(state["partitions"]):
@@ -206,7 +207,7 @@ class ExamplesTest(unittest.TestCase):
             for _ in range(KILL_ROUNDS):
                 await_work_of_all()
                 harness.wait_until(freezes_in_a_transaction, 120, "an open transaction of the C++ worker")
-                for name in ("cpp", random.choice(["python", "kafka"])):
+                for name in ("cpp", CHANCE.choice(["python", "kafka"])):
                     workers[name].end()
                     start(name)
                 await_work_of_all()

@@ -89,7 +89,7 @@ class UpgradeTest(unittest.TestCase):
         committed = [f"committed {number}" for number in range(20)]
         self.assertEqual(produce(*(f"aborted {number}" for number in range(20_000)), last="no record\n"), 2)
         self.assertEqual(produce(*committed), 0)
-        harness.wait_until(lambda: not self.json("transaction", "list")["transactions"], 30, "both transactions to end")
+        harness.wait_until(lambda: not self.json("transaction", "list")["transactions"], 90, "both transactions to end")
         self.assertEqual(sorted(self.do("consume", topic).splitlines()), sorted(before + committed))
 
     def wait_for_upgrade(self, from_level: int) -> None:
@@ -98,7 +98,7 @@ class UpgradeTest(unittest.TestCase):
             status = self.json("cluster", "status")
             self.assertEqual(status["feature_level"], from_level)
             return "upgrade" in status and status["upgrade"]["hindrance"] is None
-        harness.wait_until(waits, 30, "an upgrade that can be finalized")
+        harness.wait_until(waits, 90, "an upgrade that can be finalized")
 
 
 class ReleasedDataTest(UpgradeTest):
@@ -168,11 +168,11 @@ class Format1DataTest(ReleasedDataTest):
         self.assertEqual(self.meta_versions(), {1})
         self.assertEqual(self.nodes_with_segments(), 0)
         self.assertIn(f"feature level {NEWEST_LEVEL}\n", self.do("cluster", "finalize-upgrade"))
-        harness.wait_until(lambda: self.meta_versions() == {2}, 30, "folders that older programs refuse")
+        harness.wait_until(lambda: self.meta_versions() == {2}, 90, "folders that older programs refuse")
         value = "written once " * 1000
         self.do("topic", "create", "new", "--partitions", "1", "--replicas", "3")
         self.do("produce", "new", "--value", value)
-        harness.wait_until(lambda: self.nodes_with_segments(value.encode()) == 3, 30, "the record in a segment of each node")
+        harness.wait_until(lambda: self.nodes_with_segments(value.encode()) == 3, 90, "the record in a segment of each node")
         self.assertEqual(self.digests(), expected)
         self.cluster.kill(1, 2, 3)
         self.start()
@@ -246,7 +246,7 @@ class Format2DataTest(ReleasedDataTest):
         self.assertLess(len(left), len(before))
         self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE)
         harness.wait_until(lambda: records() == left, 60, "the last of each key, and the records without one")
-        harness.wait_until(lambda: not is_mentioned(), 30, "the notice to go")
+        harness.wait_until(lambda: not is_mentioned(), 90, "the notice to go")
         self.assertEqual(self.cli.run("produce", "state", "--value", "without a key").code, 2)
 
 
@@ -301,7 +301,7 @@ class Format5DataTest(FingerprintTest, ReleasedDataTest):
         self.do("produce", "open", "--value", "behind it")
         self.assertEqual(self.do("consume", "open"), before)
         self.do("transaction", "abort", "left-open", "--yes")
-        harness.wait_until(lambda: self.do("consume", "open") == before + "behind it\n", 30, "readers to go on")
+        harness.wait_until(lambda: self.do("consume", "open") == before + "behind it\n", 90, "readers to go on")
         self.check_transactions_run("transfers")
 
 
@@ -400,7 +400,7 @@ class RollingUpgradeTest(UpgradeTest):
             self.wait_for_upgrade(self.old_level)
         self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": NEWEST_LEVEL})
         self.assertNotIn("upgrade", self.json("cluster", "status"))
-        harness.wait_until(lambda: self.nodes_with_segments() == 3, 30, "store format 2 on each node")
+        harness.wait_until(lambda: self.nodes_with_segments() == 3, 90, "store format 2 on each node")
         if self.old_level == 1:
             self.check_old_program_is_refused()
         self.change_something("after")

@@ -2,7 +2,7 @@
 // seed turns each fault on or off (swarm), runs a phase in which anything may fail while the
 // cluster's checker watches the safety properties, then heals everything and demands progress. A
 // failure names its seed:
-//   JANGADA_RAFT_SEED=N raft_random_test
+//   JANGADA_RAFT_SEED=N raft_tests
 // which then also prints every step on stderr. JANGADA_RAFT_SEEDS=N runs that many seeds.
 #include "base/random.h"
 
@@ -280,7 +280,7 @@ class RandomRun {
 /// A CHECK in the core ends the process: even then the seed must be known.
 uint64_t running_seed = 0;
 void NameSeed(int) {
-  std::fprintf(stderr, "replay: JANGADA_RAFT_SEED=%llu raft_random_test\n",
+  std::fprintf(stderr, "replay: JANGADA_RAFT_SEED=%llu raft_tests\n",
                static_cast<unsigned long long>(running_seed));
 }
 
@@ -305,7 +305,7 @@ TEST(RaftRandom, SafeUnderEveryFaultAndLiveOnceHealed) {
   uint64_t committed = 0;
   Cluster::Reached total;
   for (uint64_t seed = first; seed <= last; ++seed) {
-    SCOPED_TRACE("replay: JANGADA_RAFT_SEED=" + std::to_string(seed) + " raft_random_test");
+    SCOPED_TRACE("replay: JANGADA_RAFT_SEED=" + std::to_string(seed) + " raft_tests");
     running_seed = seed;
     RandomRun run(seed);
     run.cluster().set_tracing(first == last ? Cluster::Tracing::kPrint : Cluster::Tracing::kOff);

@@ -65,7 +65,7 @@ void ListHere(UnaryCall* call, bool include_ended, Callback<Result<TransactionLi
     if (!listed.ok()) return done(listed.error());
     TransactionListing listing;
     for (const TransactionDescription& description : *listed) {
-      ToProto(description, self, listing.add_transactions());
+      grpc_api::ToProto(description, self, listing.add_transactions());
     }
     done(std::move(listing));
   };

@@ -8,10 +8,9 @@
 #include "server/cluster/topic_config.h"
 #include "server/controller/controller.h"
 #include "tests/seeds.h"
+#include "tests/server/controller/time_units.h"
 
 namespace jangada::server {
-
-inline constexpr int64_t kSecond = 1'000'000;
 
 /// Group 0 without Raft: one log, one leader at a time, every node applies every entry a little
 /// later.

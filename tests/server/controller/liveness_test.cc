@@ -3,6 +3,7 @@
 
 #include "fakes.h"
 #include "gtest/gtest.h"
+#include "tests/server/controller/time_units.h"
 
 namespace jangada::server {
 namespace {
@@ -13,8 +14,6 @@ NodeStatus StatusOf(int node, bool draining = false) {
   status.condition.draining = draining;
   return status;
 }
-
-constexpr int64_t kSecond = 1'000'000;
 
 TEST(Liveness, ANodeLivesForAWindowAfterItsLastSign) {
   Liveness liveness(NodeId(1));

@@ -6,6 +6,7 @@
 #include "fakes.h"
 #include "gtest/gtest.h"
 #include "server/controller/reconciler.h"
+#include "tests/server/controller/time_units.h"
 
 namespace jangada::server {
 
@@ -103,7 +104,6 @@ class FakeSettle final : public ReconcilerFront {
 };
 
 using Log = std::vector<std::string>;
-constexpr int64_t kSecond = 1'000'000;
 
 class ReconcilerTest : public testing::Test {
  protected:

@@ -44,9 +44,9 @@ class FailingReads {
   std::atomic<int64_t> end_ = 0;
 };
 
-class Random final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+class FailingRandomAccessFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
-  Random(std::unique_ptr<rocksdb::FSRandomAccessFile> file, FailingReads& fault)
+  FailingRandomAccessFile(std::unique_ptr<rocksdb::FSRandomAccessFile> file, FailingReads& fault)
       : FSRandomAccessFileOwnerWrapper(std::move(file)), fault_(fault) {}
 
   rocksdb::IOStatus Read(uint64_t offset, size_t n, const rocksdb::IOOptions& options,
@@ -91,7 +91,7 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
                                         rocksdb::IODebugContext* debug) override {
     std::unique_ptr<rocksdb::FSRandomAccessFile> real;
     const rocksdb::IOStatus status = target()->NewRandomAccessFile(name, options, &real, debug);
-    if (status.ok()) *file = std::make_unique<Random>(std::move(real), fault_);
+    if (status.ok()) *file = std::make_unique<FailingRandomAccessFile>(std::move(real), fault_);
     return status;
   }
   rocksdb::IOStatus NewSequentialFile(const std::string& name, const rocksdb::FileOptions& options,

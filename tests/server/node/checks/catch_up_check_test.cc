@@ -46,8 +46,8 @@ class CatchUpCheckTest : public ::testing::Test {
     return behind;
   }
 
-  testing::VirtualWorld world_;
-  testing::VirtualExecutor executor_{world_};
+  jangada::testing::VirtualWorld world_;
+  jangada::testing::VirtualExecutor executor_{world_};
   ClusterMetadata metadata_;
   uint64_t end_ = 10'000;
   uint64_t own_ = 10'000;

@@ -24,7 +24,7 @@ class FilesTest : public ::testing::Test {
     std::ofstream(root_ + path) << text;
   }
 
-  std::string root_ = testing::TempDir() + "checks_XXXXXX";
+  std::string root_ = ::testing::TempDir() + "checks_XXXXXX";
 };
 
 TEST_F(FilesTest, TheTightestOfTheGroupsAboveCounts) {

@@ -8,7 +8,7 @@ namespace {
 using Kind = StopObstacle::Kind;
 
 /// Node 1 is to stop.
-class StopObstacleTest : public testing::Test {
+class StopObstacleTest : public ::testing::Test {
  protected:
   void Hold(const std::vector<uint64_t>& matches) {
     partition_.replicas.clear();

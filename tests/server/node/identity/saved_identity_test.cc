@@ -10,7 +10,7 @@ namespace jangada::server {
 namespace {
 
 TEST(SavedIdentity, SeedNodesAndClusterComeBackAfterARestart) {
-  std::string root = testing::TempDir() + "identity_XXXXXX";
+  std::string root = ::testing::TempDir() + "identity_XXXXXX";
   ASSERT_NE(mkdtemp(root.data()), nullptr);
   Random random(3);
   const std::vector<SeedDisk> seed_nodes = {

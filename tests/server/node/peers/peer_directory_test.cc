@@ -9,9 +9,9 @@
 namespace jangada::server {
 namespace {
 
-using testing::ElementsAre;
-using testing::IsEmpty;
-using testing::Pair;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::Pair;
 
 Endpoint At(int last) { return {"10.0.0." + std::to_string(last), 6092}; }
 

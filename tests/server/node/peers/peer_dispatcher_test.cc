@@ -9,10 +9,10 @@
 namespace jangada::server {
 namespace {
 
-class PeerRouterTest : public testing::Test {
+class PeerRouterTest : public ::testing::Test {
  protected:
   PeerRouterTest() {
-    std::string root = testing::TempDir() + "peer_router_XXXXXX";
+    std::string root = ::testing::TempDir() + "peer_router_XXXXXX";
     EXPECT_NE(mkdtemp(root.data()), nullptr);
     root_ = root;
     folder_ = storage::DataFolder::Open(root_, NodeId(3), Id()).value();
