@@ -57,8 +57,9 @@ function(jangada_test_cases program prefix filter)
     list(APPEND ARG_PROPERTIES LABELS ${label})
   endforeach()
   list(LENGTH ARG_LABELS cost)  # the quick ones come last
-  gtest_discover_tests(${program} TEST_PREFIX ${prefix}. TEST_FILTER ${filter} NO_PRETTY_TYPES NO_PRETTY_VALUES
-    DISCOVERY_TIMEOUT ${JANGADA_TEST_TIMEOUT} PROPERTIES TIMEOUT ${JANGADA_TEST_TIMEOUT} COST ${cost} ${ARG_PROPERTIES})
+  gtest_discover_tests(${program} TEST_PREFIX ${prefix}. TEST_FILTER ${filter} NO_PRETTY_VALUES
+    DISCOVERY_TIMEOUT ${JANGADA_TEST_TIMEOUT} PROPERTIES TIMEOUT ${JANGADA_TEST_TIMEOUT} COST ${cost} ${ARG_PROPERTIES}
+    FAIL_REGULAR_EXPRESSION "Running 0 tests")
 endfunction()
 
 # jangada_test(NAME SOURCES ... LIBS ... [PRECOMPILED headers] [LABELS ...] [SLOW patterns...] [EXTENDED patterns...]):
@@ -104,7 +105,7 @@ function(jangada_command_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${JANGADA_TEST_TIMEOUT} LABELS "${labels}")
   if(ARG_LONG)
     set_tests_properties(${name} PROPERTIES COST 1000)
-  elseif(ARG_LABELS)
+  else()
     set_tests_properties(${name} PROPERTIES COST 100)
   endif()
 endfunction()

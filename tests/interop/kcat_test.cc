@@ -122,7 +122,7 @@ TEST(KcatAtAnotherAddress, ClientsAreSentWhereTheNodesSayAndAreServedThere) {
   };
   for (const int node : cluster.nodes()) {
     cluster.Start(node, {"kafka.listen=0.0.0.0:" + std::to_string(cluster.kafka_port(node)),
-                         "kafka.advertised=" + told(node)});
+                         "kafka.advertised=" + told(node), "allow_anonymous=true"});
   }
   ASSERT_TRUE(cluster.WaitServing(cluster.nodes()));
   // It knows one node, by another address.

@@ -6,7 +6,7 @@ jangada_test(storage_tests
   SOURCES data_folder_test.cc record_batch/blank_test.cc record_batch/record_batch_test.cc record_batch/thin_test.cc
   LIBS jangada_data_folder jangada_record_batch
   SLOW *BitFlips.* *DamagedEntry.* *DatabaseWithParity.* *Erasure*.* *FramesAfterACrash.* *ReadErrors.* *Rewrite.*
-    *RocksDamage.* *RocksLogStore.* *SegmentStore.* *TableRebuild.* *Tidying.* *WrongRow.*)
+    *RocksDamage.* *RocksLogStore.* *SegmentStore.* SpanningBlock.* *TableRebuild.* *Tidying.* *WrongRow.*)
 jangada_test_without_tsan(storage_tests
   SOURCES cleaner/survivors_test.cc disk/disk_space_test.cc disk/parity_file_test.cc disk/write_behind_test.cc
     entry_cache_test.cc log_store_contract_disk_test.cc log_store_contract_gaps_test.cc log_store_contract_test.cc
@@ -24,10 +24,10 @@ jangada_test(store_crash_loop_test SOURCES rocks/store_crash_loop_test.cc LIBS j
 
 # Once more in format 1, which a cluster writes until its upgrade is finalized.
 string(JOIN : format1_suites
-  *BitFlips.* BothStores.* DamageRow.* *DamagedEntry.* EntryRow.* GapContract/* LogStoreContract/* LogStoreDiskContract/*
+  *BitFlips.* *BothStores.* DamageRow.* *DamagedEntry.* EntryRow.* GapContract/* LogStoreContract/* LogStoreDiskContract/*
   LogStoreOfGoneGroups/* ManifestCheck.* *ReadErrors.* RocksDamage.* RocksDeathTest.* RocksKnown.* StoreIsIn.* StoreOfADisk.*
   SyncedMarkTest.* *WrongRow.*)
-set(not_in_format1 */Mem.*:*OnceItRefuses*:*NoLongerAnswers)
+set(not_in_format1 */0.*:*OnceItRefuses*:*NoLongerAnswers)  # type 0 of each typed suite is the store in memory
 set(in_format1 LABELS extended PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1)
 jangada_test_cases(storage_tests storage_tests.format1 ${format1_suites}-${not_in_format1} ${in_format1})
 jangada_test_cases(rocks_crash_test rocks_crash_test.format1 *-${not_in_format1} ${in_format1})

@@ -102,14 +102,6 @@ class LogStoreContract : public ::testing::Test {
   T subject_;
 };
 
-class StoreName {
- public:
-  template <class T>
-  static std::string GetName(int) {
-    return std::is_same_v<T, MemSubject> ? "Mem" : "Rocks";
-  }
-};
-
 using StoreKinds = ::testing::Types<MemSubject, RocksSubject>;
 
 }  // namespace jangada::storage

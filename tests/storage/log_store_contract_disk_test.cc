@@ -146,16 +146,8 @@ class LogStoreDiskContract : public ::testing::Test {
   std::unique_ptr<DiskSubject> subject_;
 };
 
-class DiskStoreName {
- public:
-  template <class T>
-  static std::string GetName(int) {
-    return std::is_same_v<T, MemOnDisk> ? "Mem" : "Rocks";
-  }
-};
-
 using StoresOnDisk = ::testing::Types<MemOnDisk, RocksOnDisk>;
-TYPED_TEST_SUITE(LogStoreDiskContract, StoresOnDisk, DiskStoreName);
+TYPED_TEST_SUITE(LogStoreDiskContract, StoresOnDisk);
 
 TYPED_TEST(LogStoreDiskContract, AStoreThatOthersLeftNoByteStartsServesAndVotes) {
   constexpr raft::Index kLast = 50;

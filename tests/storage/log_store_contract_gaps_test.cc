@@ -41,7 +41,7 @@ class GapContract : public LogStoreContract<T> {
         .value();
   }
 };
-TYPED_TEST_SUITE(GapContract, StoreKinds, StoreName);
+TYPED_TEST_SUITE(GapContract, StoreKinds);
 
 TYPED_TEST(GapContract, AppendedGapsAreReadFromAnyIndexAndOffset) {
   const Entries log = {Gap(1, 9), One(10), Gap(11, kBillions, 2), One(kBillions + 1, 100, 2),

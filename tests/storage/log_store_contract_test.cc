@@ -13,7 +13,7 @@ namespace {
 
 constexpr raft::Index kFarLast = 1 << 20;
 
-TYPED_TEST_SUITE(LogStoreContract, StoreKinds, StoreName);
+TYPED_TEST_SUITE(LogStoreContract, StoreKinds);
 
 TYPED_TEST(LogStoreContract, TheBytesOfALogAreThoseOfTheEntriesThatItHolds) {
   const auto sum = [](const std::vector<raft::Entry>& entries, size_t first, size_t end) {

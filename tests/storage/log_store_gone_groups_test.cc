@@ -9,7 +9,7 @@ namespace {
 
 template <class T>
 class LogStoreOfGoneGroups : public LogStoreContract<T> {};
-TYPED_TEST_SUITE(LogStoreOfGoneGroups, StoreKinds, StoreName);
+TYPED_TEST_SUITE(LogStoreOfGoneGroups, StoreKinds);
 
 TYPED_TEST(LogStoreOfGoneGroups, AnErasedGroupIsGone) {
   ASSERT_TRUE(this->call().Append(kGroup, MakeEntries(1, 9, 1, 0)).ok());
