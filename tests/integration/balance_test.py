@@ -122,6 +122,7 @@ class ShrinkTest(ClusterTest):
             self.ask("wait --ready")
             self.cluster.run("node", "remove", str(node), "--timeout", "60", node=1, timeout=90)
             self.cluster.kill(node)
+            self.assertIn(self.cluster.members[node].wait(0), (-signal.SIGKILL, 1))  # 1: it has left by itself
             del self.cluster.members[node]
         self.eventually(lambda: "alter t --replicas 1" in self.cluster.run("status", check=False), True)
         self.assertIn("min.insync.replicas", self.ask("topic alter t --replicas 1", 2))

@@ -108,7 +108,7 @@ class LastCopyTest(DamageCase):
         self.cluster.start(1, wait=False)
         self.await_log(f"touch {mark}")
         self.assertNotIn("empty data_dir", self.cluster.members[1].log.read_text())
-        self.cluster.kill(1)
+        self.assertEqual(self.cluster.members[1].wait(120), 1)
         mark.touch()
         self.cluster.start(1)
         self.assert_every_node_serves("large", self.data)

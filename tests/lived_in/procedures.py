@@ -9,7 +9,7 @@ import sys
 import unittest
 from typing import ClassVar
 
-from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, wait_until
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, Node
 from tests.fixture.s3_stand_in import StandIn
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.cluster import LivedInCluster
@@ -92,7 +92,9 @@ def add_node(cluster: LivedInCluster, number: int) -> None:
 def remove_node(cluster: LivedInCluster, number: int) -> None:
     """A node that runs. It exits by itself once it holds nothing."""
     cluster.do("node", "remove", str(number))
-    wait_until(lambda: not cluster.members[number].runs(), PATIENCE, f"node {number} to exit")
+    node = cluster.members[number]
+    if node.wait(PATIENCE) != 1 or "was removed from the cluster" not in node.last_lines(5):
+        raise AssertionError(f"node {number} did not exit because of its removal: {node.last_lines(5)}")
     cluster.wipe(number)
     del cluster.members[number]
 
