@@ -28,12 +28,13 @@ add_subdirectory(console)
 add_subdirectory(node)
 
 find_package(CLI11 REQUIRED)
-add_executable(jangada-server main.cc)
-# Of an inline function or a template the linker keeps the first copy that it meets, so the optimised libraries come first.
+jangada_library(jangada_server_main COLD SOURCES main.cc
+  PRIVATE jangada_commit jangada_node jangada_log_level jangada_service_manager jangada_async_logger jangada_console_decoder
+    jangada_log CLI11::CLI11 spdlog::spdlog)
+
+# Of an inline function or a template the linker keeps the first copy that it meets. So the optimised libraries come first,
+# and even the cold main function is in a library behind them.
 get_property(optimised GLOBAL PROPERTY JANGADA_OPTIMISED_LIBRARIES)
-target_link_libraries(jangada-server PRIVATE ${optimised} jangada_messages jangada_proto)
+add_executable(jangada-server $<TARGET_OBJECTS:jangada_monotonic_waits>)
 target_link_libraries(jangada-server PRIVATE
-  jangada_options jangada_commit jangada_node jangada_log_level jangada_service_manager jangada_async_logger
-  jangada_console_decoder jangada_monotonic_waits jangada_log CLI11::CLI11 spdlog::spdlog)
-target_link_libraries(jangada-server PRIVATE ${JANGADA_ALLOCATOR})
-jangada_cold(jangada-server jangada_std_headers)
+  ${optimised} jangada_messages jangada_proto jangada_server_main jangada_monotonic_waits ${JANGADA_ALLOCATOR})
