@@ -66,10 +66,10 @@ class ThreeListeners(ClosedCluster):
         return self.port("kafka", node) + {"OUTSIDE": 2, "LOCAL": 4}[name]
 
     def settings_of(self, number: int) -> list[str]:
-        outside = self.extra_port("OUTSIDE", number)
-        local = f",LOCAL=PLAINTEXT://127.0.0.1:{self.extra_port('LOCAL')}" if number == 1 else ""
+        outside, port = self.extra_port("OUTSIDE", number), self.extra_port("LOCAL")
+        local = f",LOCAL=PLAINTEXT://localhost:{port}/127.0.0.1:{port}" if number == 1 else ""
         return [*super().settings_of(number),
-                f"kafka.listeners=OUTSIDE=SASL_SSL://127.0.0.1:{outside}/localhost:{outside}{local}"]
+                f"kafka.listeners=OUTSIDE=SASL_SSL://localhost:{outside}/localhost:{outside}{local}"]
 
 
 class ListenersTest(unittest.TestCase):
@@ -90,8 +90,7 @@ class ListenersTest(unittest.TestCase):
         return self.enterContext(tls.wrap_socket(connection, server_hostname="localhost")) if tls else connection
 
     def kcat(self, port: int, who: Identity, *words: str, data: bytes = b"") -> bytes:
-        ran = subprocess.run(["kcat", "-b", f"127.0.0.1:{port}", *who.kcat_options(), "-m", str(PATIENCE),
-                              "-Xbroker.address.family=v4", *words],
+        ran = subprocess.run(["kcat", "-b", f"127.0.0.1:{port}", *who.kcat_options(), "-m", str(PATIENCE), *words],
                              input=data, capture_output=True, timeout=2 * PATIENCE, check=False)
         self.assertEqual(ran.returncode, 0, ran.stderr)
         return ran.stdout
