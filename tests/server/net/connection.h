@@ -4,7 +4,7 @@
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
-#include <linux/filter.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -58,9 +58,8 @@ class Connection {
   }
   /// From now on it hears nothing and answers nothing, as a machine without power.
   void Vanish() const {
-    sock_filter nothing = BPF_STMT(BPF_RET | BPF_K, 0);
-    const sock_fprog filter{.len = 1, .filter = &nothing};
-    EXPECT_EQ(setsockopt(fd_, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter), 0);
+    const int ttl = 255;  // more than any packet has, so the kernel drops them all
+    EXPECT_EQ(setsockopt(fd_, IPPROTO_IP, IP_MINTTL, &ttl, sizeof ttl), 0);
   }
   /// As the far end names it.
   std::string Name() const {

@@ -4,7 +4,6 @@
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
-#include <linux/filter.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -75,9 +74,8 @@ class Client {
   }
   /// From now on it hears nothing and answers nothing, as a machine without power.
   void Vanish() const {
-    sock_filter nothing = BPF_STMT(BPF_RET | BPF_K, 0);
-    const sock_fprog filter{.len = 1, .filter = &nothing};
-    EXPECT_EQ(setsockopt(fd_, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter), 0);
+    const int ttl = 255;  // more than any packet has, so the kernel drops them all
+    EXPECT_EQ(setsockopt(fd_, IPPROTO_IP, IP_MINTTL, &ttl, sizeof ttl), 0);
   }
   void LimitReceiveBuffer(int bytes) {
     setsockopt(fd_, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
