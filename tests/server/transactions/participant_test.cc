@@ -294,7 +294,7 @@ Model WriteInterleaved(Cluster& cluster) {
     }
     ++model.end;
   };
-  for (int step = 0; step < 150; ++step) {
+  for (int step = 0; step < 150 || model.aborted.size() <= 10; ++step) {
     const size_t who = random.Below(producers.size());
     if (random.Below(3) == 0) {
       end(who, random.Below(2) == 0);
