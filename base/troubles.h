@@ -16,7 +16,7 @@ enum class Severity : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
 
 /// Status makes one line of it: "node 2 has WHAT since 17:20: IMPACT; NEXT".
 struct Trouble {
-  const char* kind = "";  // stable, and listed in docs/status.md: "connections_refused"
+  const char* kind = "";  // stable, and listed in docs/reference/status.md: "connections_refused"
   Severity severity = Severity::kWarning;
   const char* what = "";    // "refused Kafka connections"
   const char* impact = "";  // "it holds kafka.max_connections"

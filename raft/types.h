@@ -114,7 +114,7 @@ struct Membership {
   friend bool operator==(const Membership&, const Membership&) = default;
 };
 
-/// The payload of a kMembership entry. Never changes silently: docs/storage-format.md.
+/// The payload of a kMembership entry. Never changes silently: docs/internals/storage-format.md.
 Bytes EncodeMembership(const Membership& membership);
 /// nullopt for bytes that EncodeMembership did not make.
 std::optional<Membership> DecodeMembership(std::string_view bytes);

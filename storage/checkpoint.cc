@@ -1,4 +1,4 @@
-// The encoding of a Checkpoint, on disk and on the wire alike: docs/storage-format.md,
+// The encoding of a Checkpoint, on disk and on the wire alike: docs/internals/storage-format.md,
 // "Checkpoint".
 #include <utility>
 

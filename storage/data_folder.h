@@ -1,6 +1,7 @@
 // DataFolder: the folder of everything that one node keeps. Holds the lock that keeps a second
 // process out, the file that says whose folder it is, and the log store's own folder. Formats:
-// docs/storage-format.md. One thread at a time, but for the calls that may run beside Save.
+// docs/internals/storage-format.md. One thread at a time, but for the calls that may run beside
+// Save.
 #pragma once
 
 #include <cstdint>

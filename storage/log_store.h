@@ -34,7 +34,7 @@ struct Checkpoint {
   friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
 };
 
-/// Never changes silently: docs/storage-format.md. Carries a format version and a CRC.
+/// Never changes silently: docs/internals/storage-format.md. Carries a format version and a CRC.
 Bytes EncodeCheckpoint(const Checkpoint& checkpoint);
 /// kDataCorrupt or kUnsupportedVersion.
 Result<Checkpoint> DecodeCheckpoint(std::string_view bytes);

@@ -1,6 +1,6 @@
 // TransactionalProducer: sends records to any topics, and commits groups' offsets, so that all take
 // effect together or none does. A transaction holds everything since the last Commit or Abort;
-// beginning needs no call. What is promised: docs/transactions.md.
+// beginning needs no call. What is promised: docs/develop/transactions.md.
 //
 // A transaction is committed if Commit succeeds, and aborted if Abort succeeds. Commit's errors:
 //   kTimeout         the transaction is not decided yet, or its fate is unknown: call Commit again.

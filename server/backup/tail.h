@@ -1,6 +1,6 @@
 // Tails: the objects in which a node records, every few seconds, the state of the groups it leads.
 // They are the commit points of the backup: a restore trusts no chunk that a tail does not name.
-// The format never changes silently: docs/storage-format.md. Pure.
+// The format never changes silently: docs/internals/storage-format.md. Pure.
 #pragma once
 
 #include <cstdint>

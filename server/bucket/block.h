@@ -1,5 +1,6 @@
 // Blocks: runs of a partition's batches, as chunks and tails hold them. Each batch keeps its bytes,
-// its offsets and its term. The encoding never changes silently: docs/storage-format.md. Pure.
+// its offsets and its term. The encoding never changes silently: docs/internals/storage-format.md.
+// Pure.
 #pragma once
 
 #include <cstdint>

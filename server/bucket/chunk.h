@@ -1,6 +1,6 @@
 // Chunks: the objects that hold a partition's history. A chunk is a row of blocks and a footer,
 // which says what each block holds. Its transactions have all ended. The format never changes
-// silently: docs/storage-format.md. Pure.
+// silently: docs/internals/storage-format.md. Pure.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,7 @@
 // ChunkIndex: which chunks in the bucket hold a partition's records. Its size grows with the
 // logarithm of their number: a run of extents becomes one page, which the footer of the run's last
-// chunk spells out. Plain values; their encoding never changes silently (docs/storage-format.md).
+// chunk spells out. Plain values; their encoding never changes silently
+// (docs/internals/storage-format.md).
 #pragma once
 
 #include <compare>

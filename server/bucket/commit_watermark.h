@@ -1,6 +1,6 @@
 // CommitWatermark: which commits no restore judges any more. A commit is *pending* until the bucket
 // holds all of its transaction and of those that it depends on; then the watermark passes it. A
-// plain value; its encoding never changes silently (docs/storage-format.md).
+// plain value; its encoding never changes silently (docs/internals/storage-format.md).
 #pragma once
 
 #include <cstdint>

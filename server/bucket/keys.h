@@ -1,5 +1,6 @@
-// The keys of a backup's objects. They never change silently: docs/storage-format.md. Numbers have
-// a fixed width, and dates count backwards, so that a listing begins with the newest. Pure.
+// The keys of a backup's objects. They never change silently: docs/internals/storage-format.md.
+// Numbers have a fixed width, and dates count backwards, so that a listing begins with the newest.
+// Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// The web console (docs/console.md): the static files of page/ and the JSON API that they call
-// (json_api.h, decode_api.h), all behind the rules of access.h, and the sign-in through an identity
-// provider (sign_in/sign_in.h). It runs on the HTTP server's thread.
+// The web console (docs/operate/console.md): the static files of page/ and the JSON API that they
+// call (json_api.h, decode_api.h), all behind the rules of access.h, and the sign-in through an
+// identity provider (sign_in/sign_in.h). It runs on the HTTP server's thread.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
 // Diagnose: from what the nodes report to the causes of trouble, one line each, the worst first. A
 // symptom that a cause explains gets no line of its own. The work grows with the nodes and with the
-// classes of partitions, not with the partitions. docs/status.md lists the causes. Pure.
+// classes of partitions, not with the partitions. docs/reference/status.md lists the causes. Pure.
 #pragma once
 
 #include <cstdint>

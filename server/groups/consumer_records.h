@@ -1,5 +1,5 @@
 // What the log keeps of a group whose partitions the server assigns (KIP-848), as plain values; a
-// part of records.h. Their encoding never changes silently: docs/storage-format.md.
+// part of records.h. Their encoding never changes silently: docs/internals/storage-format.md.
 #pragma once
 
 #include <cstdint>

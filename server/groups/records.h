@@ -1,6 +1,6 @@
 // What consumer groups keep in the log of their shard, as plain values: the members of a group at
 // each rebalance that was completed, and committed offsets. Their encoding never changes silently:
-// docs/storage-format.md. Pure; any thread.
+// docs/internals/storage-format.md. Pure; any thread.
 #pragma once
 
 #include <cstdint>

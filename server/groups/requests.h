@@ -146,7 +146,7 @@ struct LeftGroup {
 // ---- offsets ----
 
 /// In place of a leader epoch: a mirror has copied the offset. Never changes silently:
-/// docs/storage-format.md.
+/// docs/internals/storage-format.md.
 inline constexpr int32_t kMirroredOffsetEpoch = -2;
 
 struct OffsetToCommit {

@@ -1,7 +1,7 @@
 // GrpcServer: the API for gRPC clients: all of its services over one address, in front of a
 // Broker. Bad input, slow readers, vanished clients and missing leaders end here. The protocol,
-// with every error, is in docs/grpc.md. The methods belong to one thread; the calls run on
-// gRPC's own threads.
+// with every error, is in docs/develop/clients/grpc.md. The methods belong to one thread; the calls
+// run on gRPC's own threads.
 #pragma once
 
 #include <cstddef>

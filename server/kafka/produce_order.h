@@ -2,7 +2,7 @@
 // without idempotence send on while an earlier batch is refused, and send that one again behind the
 // others. So whatever came for its partition behind it before they were told is refused, too, and
 // all comes again in order. What was on its way to us when the answer left is known by its time
-// alone (rejected_batches.h, docs/kafka.md). Any thread.
+// alone (rejected_batches.h, docs/reference/kafka.md). Any thread.
 #pragma once
 
 #include <cstdint>

@@ -61,7 +61,7 @@ static_assert(std::variant_size_v<PartitionCommand> == 11,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 
-/// The payload of the entry. Never changes silently: docs/storage-format.md.
+/// The payload of the entry. Never changes silently: docs/internals/storage-format.md.
 Bytes EncodeCommand(const PartitionCommand& command);
 /// nullopt for bytes that EncodeCommand of this version did not make.
 std::optional<PartitionCommand> DecodeCommand(std::string_view payload);

@@ -5,7 +5,7 @@
 // applying those that are applied already. (Were its log to start at `applied`, it would lack
 // records that it may have to serve as a leader.)
 //
-// The encoding never changes silently: docs/storage-format.md. Plain values; any thread.
+// The encoding never changes silently: docs/internals/storage-format.md. Plain values; any thread.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // What the coordinator of transactions keeps in the log of its shard, as plain values. A command
 // names the identity or the number that it expects and is judged when it is applied, so several may
-// be under way. Their encoding never changes silently: docs/storage-format.md. Pure; any thread.
+// be under way. Their encoding never changes silently: docs/internals/storage-format.md. Pure; any
+// thread.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Parity files: a checksum of each page of another file, and the XOR of every 32 pages. From them
 // one damaged page of those 32 is written again exactly as it was, whatever the file holds. Never
-// changes silently: docs/storage-format.md. The calls block; any thread.
+// changes silently: docs/internals/storage-format.md. The calls block; any thread.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Imported batches: what a mirror stores of its source's. They may have holes that no compaction of
 // this log has made. So they carry a mark in the leader epoch, which lies outside the CRC and is
-// replaced when a batch is served. Never changes silently: docs/storage-format.md. Plain functions;
-// any thread.
+// replaced when a batch is served. Never changes silently: docs/internals/storage-format.md. Plain
+// functions; any thread.
 #pragma once
 
 #include <cstdint>

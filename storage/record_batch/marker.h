@@ -1,6 +1,6 @@
 // Markers: the control batches that end a transaction in a partition. They are Kafka's, and take
 // one offset. What only our replicas need stands in a header of their record, which clients skip.
-// Never changes silently: docs/storage-format.md. Plain functions; any thread.
+// Never changes silently: docs/internals/storage-format.md. Plain functions; any thread.
 #pragma once
 
 #include <compare>

@@ -1,6 +1,7 @@
 // Kafka RecordBatch v2 (magic 2): the one encoding of records from producer to disk to consumer.
 // ReadBatchHeader reads a batch in place; ValidateBatch is what every batch from outside passes
-// before it is appended; BatchBuilder makes one from plain records. Layout: docs/storage-format.md.
+// before it is appended; BatchBuilder makes one from plain records. Layout:
+// docs/internals/storage-format.md.
 //
 // Base offset, batch length and leader epoch lie outside the CRC: WithBatchOffset fills them in
 // when a batch is served. Plain functions and values; any thread.

@@ -1,7 +1,7 @@
 // RocksLogStore: the real LogStore, one RocksDB and (from format 2 on) one segment log per node.
 // All writes of all groups go through one writer, which merges what is queued into one synced
 // write; cold reads are served by a small pool of its own. What it promises about damage is in
-// docs/storage-format.md.
+// docs/internals/storage-format.md.
 //
 // Threads: as LogStore says. Open blocks. The store's own threads post to the writer's executor and
 // to those of callers until Stop or the destructor has returned, so these must live that long. The

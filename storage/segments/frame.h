@@ -1,5 +1,5 @@
 // The bytes of a frame: what one sync appends to a segment file. No I/O; any thread. Never changes
-// silently: docs/storage-format.md.
+// silently: docs/internals/storage-format.md.
 //
 //   frame     header ‖ payloads ‖ trailer
 //   trailer   length and CRC of each extent of the payloads ‖ rows for the database

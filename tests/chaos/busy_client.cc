@@ -6,7 +6,7 @@
 // It is steered as chaos_client is: `finish` on stdin ends the sending; then everything that was
 // acknowledged must be read. `strike` says that leaders may change from now on: such a client goes
 // on with the new one while the old one still owes it answers, so records of that moment come late
-// (docs/kafka.md); they are counted, not judged. Exit: 0 all was in order, 1 the
+// (docs/reference/kafka.md); they are counted, not judged. Exit: 0 all was in order, 1 the
 // cluster did not answer any more, 2 wrong arguments, 3 a record was lost, or stands before one
 // that was sent earlier.
 #include <librdkafka/rdkafka.h>

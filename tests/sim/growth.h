@@ -1,7 +1,7 @@
 // Growth: what an operator does to a cluster that was not bootstrapped by the nodes that it is to
 // have: admits the others one by one, gives partitions more replicas, and, where the first nodes
 // are replaced, takes them out when all others are there. Asks the product's own admin calls and
-// goes by their answers, as docs/operating.md says. One thread.
+// goes by their answers, as docs/operate/operating.md says. One thread.
 #pragma once
 
 #include <cstdint>

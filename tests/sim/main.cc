@@ -1,5 +1,5 @@
-// sim: the simulator's program. scripts/sim.sh builds and runs it; docs/contributing.md says how to
-// replay a seed. Exit: 0 all is well, 1 something failed, 2 wrong arguments.
+// sim: the simulator's program. scripts/sim.sh builds and runs it; docs/internals/contributing.md
+// says how to replay a seed. Exit: 0 all is well, 1 something failed, 2 wrong arguments.
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>

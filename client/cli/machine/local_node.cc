@@ -22,8 +22,8 @@ constexpr int64_t kUsualStartTimeoutMs = 60'000;
 constexpr char kProfileOpening[] =
     "# Written by `jangada node listen` and `node join`; without this line they leave it alone.\n";
 
-/// What a data folder holds beside its lock: docs/storage-format.md. A node refuses to start on a
-/// folder with only one of the two, so a crash between their moves loses nothing.
+/// What a data folder holds beside its lock: docs/internals/storage-format.md. A node refuses to
+/// start on a folder with only one of the two, so a crash between their moves loses nothing.
 constexpr const char* kDataEntries[] = {"log", "meta"};
 
 /// The lock that a running node holds on its folder.

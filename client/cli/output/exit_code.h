@@ -1,5 +1,5 @@
-// What the command line's exit code says. Documented in its --help and in docs/cli.md; scripts rely
-// on it.
+// What the command line's exit code says. Documented in its --help and in docs/reference/cli.md;
+// scripts rely on it.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // The table of commands as data: what each is called, what it takes, what it prints and what it
-// does. Parsing, --help, completion, "did you mean" and docs/cli.md are all read off it, so that
-// none of them can forget a command. Plain values.
+// does. Parsing, --help, completion, "did you mean" and docs/reference/cli.md are all read off it,
+// so that none of them can forget a command. Plain values.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// docs/cli.md, made from the table of commands. Pure.
+// docs/reference/cli.md, made from the table of commands. Pure.
 //
 // The shapes of JSON in it (Command::json) are JSON themselves: in place of a value stands its type
 // ("string", "integer|null"), in place of a list's elements one of them, "*" for any key, and a key

@@ -1,6 +1,6 @@
 // What the log of a partition says about mirroring: a part of PartitionState, and the command that
-// changes it. From kMirrorFeatureLevel on. Never changes silently: docs/storage-format.md. Plain
-// values.
+// changes it. From kMirrorFeatureLevel on. Never changes silently:
+// docs/internals/storage-format.md. Plain values.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The decisions about queues that a partition's leader replicates, from kQueueFeatureLevel on. They
-// never change silently: docs/storage-format.md. Plain values.
+// never change silently: docs/internals/storage-format.md. Plain values.
 #pragma once
 
 #include <cstdint>

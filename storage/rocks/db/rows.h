@@ -1,5 +1,5 @@
 // The rows of the store: how keys and values look in RocksDB. Bytes and values only, no I/O; any
-// thread. Never changes silently: docs/storage-format.md.
+// thread. Never changes silently: docs/internals/storage-format.md.
 //
 //   entries   group ‖ index                  → header ‖ the payload, or its extents in segments
 //             (of a gap: its last index)     header ‖ span ‖ first offset

@@ -1,6 +1,6 @@
 // The rows that tie the database to the segments: up to which frame it has applied the log, and
-// which groups have payloads in a segment. Never changes silently: docs/storage-format.md. Reads
-// block; any thread.
+// which groups have payloads in a segment. Never changes silently:
+// docs/internals/storage-format.md. Reads block; any thread.
 #pragma once
 
 #include <rocksdb/write_batch.h>

@@ -18,8 +18,8 @@
 namespace jangada::storage {
 namespace {
 
-// Layout: docs/storage-format.md, "The mark of synced writes". A slot: u64 sequence number ‖ u64
-// number and u64 length of the MANIFEST ‖ u32 CRC32C of these.
+// Layout: docs/internals/storage-format.md, "The mark of synced writes". A slot: u64 sequence
+// number ‖ u64 number and u64 length of the MANIFEST ‖ u32 CRC32C of these.
 constexpr size_t kBodySize = 24;
 constexpr size_t kSlotSize = kBodySize + 4;
 constexpr int kSlots = 2;

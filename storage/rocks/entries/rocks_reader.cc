@@ -25,7 +25,8 @@ Error SparseFailed(const RocksDb& db, GroupId group, const rocksdb::Iterator& ro
                                    " is damaged; the store must be checked at the next start"};
 }
 
-/// The chain of docs/storage-format.md: a row goes on at the offset where the one before it ends.
+/// The chain of docs/internals/storage-format.md: a row goes on at the offset where the one before
+/// it ends.
 bool Joins(int64_t end_offset, const EntryRow& row) {
   return row.is_gap() ? row.entry.base_offset >= end_offset : row.entry.base_offset == end_offset;
 }

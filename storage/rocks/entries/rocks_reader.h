@@ -1,6 +1,6 @@
-// Reading rows back: entries with every check that docs/storage-format.md names, and searches over
-// sparse rows. Blocks on the disk: called on the store's reader threads, and by the writer where it
-// must know the past.
+// Reading rows back: entries with every check that docs/internals/storage-format.md names, and
+// searches over sparse rows. Blocks on the disk: called on the store's reader threads, and by the
+// writer where it must know the past.
 #pragma once
 
 #include <functional>

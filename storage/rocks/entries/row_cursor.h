@@ -1,8 +1,8 @@
 // RowCursor: tells which row stands for an index. A gap lies under its last index, so that is the
 // first row at or after the index, if it reaches back so far. Its work is in proportion to rows and
 // never to indices, also where a table is damaged. It reads past a damaged block, as
-// docs/storage-format.md says under "Damage". The cursor checks a row's CRC, and not its term or
-// the chain. Blocks on the disk; one thread.
+// docs/internals/storage-format.md says under "Damage". The cursor checks a row's CRC, and not its
+// term or the chain. Blocks on the disk; one thread.
 #pragma once
 
 #include <limits>

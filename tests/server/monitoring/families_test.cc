@@ -1,5 +1,5 @@
 // The metrics of a node by name: whatever the numbers are, a scraper can read them, their number is
-// bounded, and docs/metrics.md explains each of them and no other.
+// bounded, and docs/reference/metrics.md explains each of them and no other.
 #include "server/monitoring/families.h"
 
 #include <gmock/gmock.h>

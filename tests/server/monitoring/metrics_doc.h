@@ -1,5 +1,5 @@
-// MetricsDoc: the metrics that docs/metrics.md explains, as its tables list them, for the tests
-// that hold them against what a node prints. Pure, but for reading the file.
+// MetricsDoc: the metrics that docs/reference/metrics.md explains, as its tables list them, for the
+// tests that hold them against what a node prints. Pure, but for reading the file.
 #pragma once
 
 #include <map>
