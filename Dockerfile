@@ -1,4 +1,5 @@
-# Builds the image of `scripts/package.sh image` where there is a container engine and no Debian: docs/install.md.
+# Builds the image of `scripts/package.sh image` where there is a container engine and no Debian:
+# docs/operate/install.md.
 #
 #   docker build --tag localhost/jangada:0.5.0 .
 #

@@ -1,4 +1,4 @@
-# Three nodes and the console on one machine, open to whoever reaches them. docs/install.md has the details.
+# Three nodes and the console on one machine, open to whoever reaches them. docs/operate/install.md has the details.
 #
 #   export JANGADA_CONSOLE_PASSWORD=...    # 12 characters or more; without it there is no console
 #   export JANGADA_BUCKET_URL=s3://...     # optional, with the other JANGADA_BUCKET_ variables below

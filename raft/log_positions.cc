@@ -26,7 +26,7 @@ void LogPositions::Truncate(Index index) {
       commit_ <= index,
       "a committed entry is never removed (State Machine Safety): a node that voted has lost "
       "what it had synced. If a data directory was restored from an older copy, stop all nodes "
-      "and see \"Only some nodes\" in docs/backup.md");
+      "and see \"Never restore only some nodes\" in docs/operate/copies.md");
   terms_.KeepUpTo(index);
   ForgetSyncedBeyond(index);
 }

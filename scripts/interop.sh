@@ -11,7 +11,7 @@
 #   --feature NAME   only this feature (may be given several times); `queues` includes queues-shared and tools-queues,
 #                    and `oidc` includes oidc-refusals, oidc-login and oidc-console
 #   --security       only the features of a closed cluster: TLS, SASL, client certificates, ACLs
-#   --no-matrix      leave the matrix in docs/kafka-clients.md as it is
+#   --no-matrix      leave the matrix in docs/reference/kafka-clients.md as it is
 #
 # The features of `oidc` run against Keycloak, which mvn fetches. It needs Java 21 or later, in JAVA_HOME, PATH or
 # /usr/lib/jvm, and is a skip without. oidc-login and oidc-console need what scripts/setup.sh --browser installs.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds Jangada and packs it, into build/packages. docs/install.md says how each package is used.
+# Builds Jangada and packs it, into build/packages. docs/operate/install.md says how each package is used.
 #
 #   scripts/package.sh [deb] [tarball] [image] [python] [--test]
 #

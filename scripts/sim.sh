@@ -9,7 +9,7 @@
 #   scripts/sim.sh --coverage [--seeds N] [--missed] # the share of the product's lines that it reaches
 #
 # More: --jobs N, --no-faults, --without-kinds KIND[,KIND...] (such as read-errors), and with --seed also --only IDS,
-# --without IDS and --history FILE. build/release/bin/sim --help lists them; docs/contributing.md says more.
+# --without IDS and --history FILE. build/release/bin/sim --help lists them; docs/internals/contributing.md says more.
 # Exit: 0 all is well, 1 something failed, 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"

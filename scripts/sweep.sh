@@ -5,7 +5,7 @@
 #
 # By default 210 bits on three nodes, and as many on one. It prints the outcomes by kind of file and block. It uses
 # loopback and a temporary folder, and installs its Python clients into build/tools at its first run.
-# Exit: 0 no bit cost more than docs/guarantees.md allows, 1 one did, 2 wrong arguments.
+# Exit: 0 no bit cost more than docs/concepts/guarantees.md allows, 1 one did, 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 

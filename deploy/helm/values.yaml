@@ -1,4 +1,4 @@
-# The values of the chart; docs/kubernetes.md says how they are used. Choose either allowAnonymous or tls.
+# The values of the chart; docs/operate/kubernetes.md says how they are used. Choose either allowAnonymous or tls.
 
 # For the `condition` of a chart that depends on this one. This chart does not read it.
 enabled: true
@@ -73,7 +73,7 @@ objectStorage:
     roleArn: ""
     audience: sts.amazonaws.com
 
-# A Deployment that copies topics from Kafka or another Jangada: docs/mirroring.md.
+# A Deployment that copies topics from Kafka or another Jangada: docs/operate/mirroring.md.
 mirror:
   sourceSecret: ""  # holds source.properties, and the files that it names below /etc/jangada-source
   topics: ".*"

@@ -1,5 +1,5 @@
 # The configuration in the container image: one node, for clients on the container's host. For others, set the
-# advertised addresses with variables or --set, or mount a file in place of this one: docs/install.md.
+# advertised addresses with variables or --set, or mount a file in place of this one: docs/operate/install.md.
 data_dir: /var/lib/jangada
 
 grpc: {listen: 0.0.0.0:7092, advertised: 127.0.0.1:7092}

@@ -1,5 +1,6 @@
-# A few places of the server depend on the insides of gRPC, Abseil and RocksDB (docs/contributing.md lists them). With
-# another version they may compile and then misbehave, so the build stops at a version that they were not checked against.
+# A few places of the server depend on the insides of gRPC, Abseil and RocksDB (docs/internals/contributing.md lists
+# them). With another version they may compile and then misbehave, so the build stops at a version that they were not
+# checked against.
 option(JANGADA_UNCHECKED_LIBRARIES "Build with versions of gRPC, Abseil or RocksDB that were not checked" OFF)
 
 # jangada_require_checked(LIBRARY VERSION PATTERN CHECKED): VERSION must match PATTERN, which CHECKED puts into words.
@@ -8,7 +9,7 @@ function(jangada_require_checked library version pattern checked)
     return()
   endif()
   string(CONCAT text "${library} is of version ${version}, and Jangada was checked against ${checked}. Install such a "
-    "version. Or check the places under \"Libraries\" in docs/contributing.md, configure with "
+    "version. Or check the places under \"Libraries\" in docs/internals/contributing.md, configure with "
     "-DJANGADA_UNCHECKED_LIBRARIES=ON, and run scripts/test.sh.")
   if(JANGADA_UNCHECKED_LIBRARIES)
     message(WARNING "${text}")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds grpcurl, the generic gRPC tool with which the tests try the examples of docs/grpc.md.
+# Builds grpcurl, the generic gRPC tool with which the tests try the examples of docs/develop/clients/grpc.md.
 #
 #   scripts/lib/grpcurl.sh FOLDER     makes FOLDER/grpcurl, unless it is there
 #

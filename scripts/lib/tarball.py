@@ -48,7 +48,8 @@ def shared_files(programs: pathlib.Path) -> dict[str, Entry]:
         texts[f"jangada/{file.name}"] = file.read_text().replace("/usr/", f"{INSTALLED}/")
     for shell, name in (("bash", "bash-completion/completions/jangada"), ("zsh", "zsh/site-functions/_jangada")):
         texts[name] = output_of(programs / "jangada", "completion", shell)
-    for page in (ROOT / "README.md", ROOT / "ARCHITECTURE.md", *ROOT.glob("docs/*.md")):
+    manual = [page for page in ROOT.glob("docs/**/*.md") if not page.is_relative_to(ROOT / "docs" / "examples")]
+    for page in (ROOT / "README.md", ROOT / "ARCHITECTURE.md", *manual):
         texts[f"doc/jangada/{page.relative_to(ROOT)}"] = page.read_text()
     return {f"share/{name}": Entry(text.encode()) for name, text in texts.items()}
 

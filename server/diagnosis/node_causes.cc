@@ -116,7 +116,8 @@ void FindAbsent(const Assessment& all, CauseList& causes) {
   if (!other_tls.nodes.empty()) {
     const std::string& fault = all.nodes.at(*other_tls.nodes.begin()).probe->tls_fault;
     other_tls.impact = fault + (other_tls.impact.empty() ? "" : ", and " + other_tls.impact);
-    other_tls.next = "give all nodes the same tls options and authorities (docs/tls.md)";
+    other_tls.next =
+        "give all nodes the same tls options and authorities (docs/operate/security/tls.md)";
     causes.Add(other_tls);
   }
 

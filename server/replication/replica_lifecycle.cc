@@ -52,7 +52,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
                  "the log of group " + std::to_string(core_.group().value()) + " begins at " +
                      std::to_string(state.first_index) + " but its checkpoint says " +
                      std::to_string(base.index + 1) +
-                     "; keep its directory, and see docs/incidents.md"};
+                     "; keep its directory, and see docs/operate/incidents.md"};
   }
   raft::Restored restored{.hard_state = state.hard_state,
                           .snapshot = next.base.meta,

@@ -197,8 +197,8 @@ class Lab:
             self._grow()
 
     def _grow(self):
-        """As docs/scaling.md says, while the workloads write: the other nodes are admitted, and every partition gets more
-        replicas, those of the consumer groups too."""
+        """As docs/operate/scaling.md says, while the workloads write: the other nodes are admitted, and every partition
+        gets more replicas, those of the consumer groups too."""
         for number in list(self.nodes)[1:]:
             retry(lambda number=number: self.run_command("node", "add", str(number), node=1))
             self.start(number)

@@ -61,7 +61,9 @@ class SideTopic:
 
 
 def drain(lab: Lab, chance: random.Random) -> str:
-    """The restart of docs/operating.md, of two nodes in a row. Every partition must serve without a drained node."""
+    """The restart of docs/operate/operating.md, of two nodes in a row.
+
+    Every partition must serve without a drained node."""
     lab.wait_whole()
     numbers = chance.sample(sorted(lab.nodes), 2)
     for number in numbers:

@@ -165,7 +165,7 @@ class LibrdkafkaSession(Session):
             is_killed = (error.fatal() or error.code() == error._FATAL) and not self._has_timed_out()
             raise (Killed if is_killed else Broken)(f"{error.name()}: {error.str()}") from None
         finally:
-            # A request that timed out may fall into the next transaction (docs/transactions.md, KAFKA-17754).
+            # A request that timed out may fall into the next transaction (docs/develop/transactions.md, KAFKA-17754).
             self.is_suspect = self._has_timed_out()
 
     def poll(self) -> list[Seen]:

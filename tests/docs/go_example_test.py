@@ -1,4 +1,4 @@
-"""The Go example is generated and built by the commands of docs/grpc.md, and its programs go on while a node dies.
+"""The Go example is built as docs/develop/clients/grpc.md says, and its programs go on while a node dies.
 
 scripts/lib/test_tools.sh has downloaded its modules.
 """
@@ -24,7 +24,7 @@ class GoExampleTest(unittest.TestCase):
         self.folder = checkout / "docs" / "examples" / "go"
         shutil.copytree(ROOT / "docs" / "examples" / "go", self.folder, ignore=shutil.ignore_patterns("bin", "jangada"))
         (checkout / "proto").symlink_to(ROOT / "proto")
-        section = (ROOT / "docs" / "grpc.md").read_text().partition("\n## Go and other languages\n")[2]
+        section = (ROOT / "docs/develop/clients/grpc.md").read_text().partition("\n## Go and other languages\n")[2]
         commands = re.findall(r"(?ms)^```bash\n(.*?)^```$", section)[0]
         built = subprocess.run(["bash", "-euc", f"{commands}go build ./..."], cwd=checkout, capture_output=True,
                                text=True, env=dict(os.environ, GOPROXY="off"), timeout=1500, check=False)

@@ -1,4 +1,4 @@
-"""docs/grpc.md tells the truth: it names every call, shows the main ones in C++, Python and grpcurl, and each example runs.
+"""docs/develop/clients/grpc.md names every call, shows the main ones in three languages, and each example runs.
 
 The examples of one language share three nodes and run from the top of the page to its bottom. A `json` block is
 what the `sh` block before it answers, field by field; "..." stands for any value, and fields may be left out.
@@ -15,7 +15,7 @@ import unittest
 
 from tests.docs import workshop
 
-PAGE = workshop.ROOT / "docs" / "grpc.md"
+PAGE = workshop.ROOT / "docs/develop/clients/grpc.md"
 PROJECT = """cmake_minimum_required(VERSION 3.16)
 project(page CXX)
 find_package(jangada 0.1 REQUIRED)

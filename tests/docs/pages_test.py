@@ -94,7 +94,7 @@ class PagesTest(unittest.TestCase):
         self.assertEqual(set(PAGES) - listed, {ROOT / "README.md"})
 
     def test_only_two_pages_name_feature_levels_and_releases(self) -> None:
-        releases = re.findall(r"(?m)^\| ([0-9a-f]{7}) \|", (ROOT / "docs" / "upgrading.md").read_text())
+        releases = re.findall(r"(?m)^\| ([0-9a-f]{7}) \|", (ROOT / "docs/operate/upgrading.md").read_text())
         self.assertGreater(len(releases), 2)
         named = re.compile(rf"\blevel(?:\]\(\S+\))?\s+\d|{'|'.join(releases)}", re.IGNORECASE)
         pages = {page.name for page in PAGES if named.search(re.sub(r"\]\(\S*#from-\w+\)", "", page.read_text()))}
@@ -107,7 +107,7 @@ class PagesTest(unittest.TestCase):
         self.assertEqual(tags, set(version))
 
     def test_every_topic_setting_is_listed_with_its_default(self) -> None:
-        page = (ROOT / "docs" / "topic-settings.md").read_text()
+        page = (ROOT / "docs/reference/topic-settings.md").read_text()
         listed = re.findall(r"^\| `([\w.]+)` \| (?:`([^`]+)`|empty)", page, re.MULTILINE)
         self.assertEqual(sorted(listed), sorted(topic_settings().items()))
         self.assertGreater(len(listed), 30)
@@ -160,12 +160,12 @@ lines' | build/release/bin/jangada produce events --key-separator "$(printf '\\t
                 self.assertEqual(self.judged(f"  ```console\n  $ true | {command}\n  done\n  ```\n"), [wrong])
 
     def test_links_and_paths_that_lead_nowhere_are_named(self) -> None:
-        page = ROOT / "docs" / "operating.md"
-        self.assertEqual(wrong_link(page, "../README.md"), "")
+        page = ROOT / "docs/operate/operating.md"
+        self.assertEqual(wrong_link(page, "../../README.md"), "")
         self.assertEqual(wrong_link(page, "#sizing"), "")
         self.assertIn("no file", wrong_link(page, "nowhere.md"))
-        self.assertIn("no heading", wrong_link(page, "../README.md#nowhere"))
-        self.assertEqual(wrong_path("docs/operating"), "")
-        self.assertEqual(wrong_path("docs/PAGE.md"), "")
+        self.assertIn("no heading", wrong_link(page, "../../README.md#nowhere"))
+        self.assertEqual(wrong_path("docs/operate/operating"), "")
+        self.assertEqual(wrong_path("docs/operate/PAGE.md"), "")
         self.assertEqual(wrong_path("and/or"), "")
         self.assertEqual(wrong_path("docs/nowhere.md"), "there is no docs/nowhere.md")

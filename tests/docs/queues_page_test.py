@@ -1,4 +1,4 @@
-"""docs/queues.md tells the truth: its example runs and prints what it says, and its settings have those defaults."""
+"""The example of docs/develop/queues.md runs and prints what it says, and its settings have those defaults."""
 
 import json
 import os
@@ -12,7 +12,7 @@ import jangada
 from tests.docs.shown_commands import ROOT
 from tests.fixture.local_cluster import BIN, Cluster
 
-PAGE = (ROOT / "docs" / "queues.md").read_text()
+PAGE = (ROOT / "docs/develop/queues.md").read_text()
 PATIENCE = 90
 
 

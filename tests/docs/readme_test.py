@@ -1,6 +1,6 @@
 """Every command and program of README.md runs, in its order, as a new user types it.
 
-So do the commands that install the package (docs/install.md), and those that build and run the gRPC examples
+So do the commands that install the package (docs/operate/install.md), and those that build and run the gRPC examples
 (docs/examples/README.md).
 
 The commands run in a folder that looks like a fresh checkout after its build: the programs are there, and building is
@@ -72,7 +72,7 @@ class ReadmeTest(unittest.TestCase):
         blocks = blocks_of("README.md", "sh")
         self.assertGreater(len(blocks), 4)
         (program,) = blocks_of("README.md", "python")
-        blocks.insert(0, blocks_of("docs/install.md", "sh")[0])
+        blocks.insert(0, blocks_of("docs/operate/install.md", "sh")[0])
         blocks.insert(-2, blocks_of("docs/examples/README.md", "bash")[0])  # before the cluster is stopped
         offset = harness.free_offset(3)
         with tempfile.TemporaryDirectory() as name:

@@ -1,4 +1,4 @@
-"""docs/tutorial.md runs from top to bottom on three real nodes, and each command prints what the page shows.
+"""docs/start/tutorial.md runs from top to bottom on three real nodes, and each command prints what the page shows.
 
 Only the ports and the directory differ from a reader's, and the Python package is the one of this interpreter.
 """
@@ -53,7 +53,7 @@ class TutorialTest(unittest.TestCase):
         self.exports: list[str] = []
         offset = free_offset(3)
         self.page = re.sub(r"127\.0\.0\.1:([78]09[2-4])", lambda port: f"127.0.0.1:{int(port[1]) + offset}",
-                           (ROOT / "docs" / "tutorial.md").read_text())
+                           (ROOT / "docs/start/tutorial.md").read_text())
         self.stand_in("scripts/cluster.sh", ROOT / "scripts" / "cluster.sh", "--dir", self.directory / "cluster",
                       "--offset", offset)
         self.stand_in("build/release/bin/jangada", BIN / "jangada")

@@ -1,5 +1,5 @@
 """What the tests of the command line share: runs of the real `jangada`, on a terminal or not, and the check of its JSON
-against the shapes that docs/cli.md shows. Python 3, standard library only."""
+against the shapes that docs/reference/cli.md shows. Python 3, standard library only."""
 
 import atexit
 import fcntl
@@ -83,11 +83,11 @@ class Cli:
         return Ran(code, shown.decode(errors="replace"), "")
 
 
-# ---- the shapes of docs/cli.md ----
+# ---- the shapes of docs/reference/cli.md ----
 
 def shapes_of_manual():
     """{"topic create": [shape, ...]}: of every command."""
-    page = (ROOT / "docs" / "cli.md").read_text()
+    page = (ROOT / "docs/reference/cli.md").read_text()
     shapes = {}
     for section in re.split(r"^###? jangada ", page, flags=re.MULTILINE)[1:]:
         path, _, body = section.partition("\n")

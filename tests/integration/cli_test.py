@@ -1,5 +1,5 @@
 """The command line against real nodes, as people and scripts use it: every command prints its table and its JSON, in the
-shape that docs/cli.md shows; mistakes get their sentence and their exit code.
+shape that docs/reference/cli.md shows; mistakes get their sentence and their exit code.
 
 The tests of one class share a cluster; each makes topics of its own.
 """

@@ -1,4 +1,4 @@
-"""An open cluster is closed node by node, as docs/security.md describes, while Kafka and gRPC clients write and read.
+"""An open cluster is closed node by node while Kafka and gRPC clients work: docs/operate/security/security.md.
 
 Where JANGADA_RELEASED names a folder with the programs of a release, the cluster and its first gRPC clients
 begin with those, and it is upgraded and finalized first.

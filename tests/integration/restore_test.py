@@ -14,7 +14,7 @@ from tests.integration.cli_harness import Cli, harness
 from tests.integration.open_transaction import OpenTransaction
 
 PATIENCE_S = 60
-# The file "generations" up to the node's own, once that is above 0 (docs/storage-format.md).
+# The file "generations" up to the node's own, once that is above 0 (docs/internals/storage-format.md).
 OWN_GENERATION = re.compile(rb".{29}(.{16}[\x80-\xff]*[\x01-\x7f])", re.DOTALL)
 
 

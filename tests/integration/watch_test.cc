@@ -80,7 +80,8 @@ TEST(WatchTest, EveryMetricThatANodePrintsIsExplainedAndNoOther) {
   ASSERT_TRUE(load.Produce(100));
   const ParsedScrape scrape = Scrape(cluster, 1);
   EXPECT_THAT(scrape.problems, IsEmpty());
-  const auto explained = server::testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/metrics.md");
+  const auto explained =
+      server::testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/reference/metrics.md");
   EXPECT_THAT(server::testing::Disagreements(explained, scrape), IsEmpty());
   EXPECT_EQ(scrape.Sum("jangada_replicas"), 2);
   EXPECT_FALSE(std::isnan(

@@ -1,5 +1,5 @@
 """Stock Kafka clients against three nodes: installs each client, runs its program once for each feature, kills
-leaders and members when the program asks for it, and writes the matrix of docs/kafka-clients.md.
+leaders and members when the program asks for it, and writes the matrix of docs/reference/kafka-clients.md.
 
 A client is a folder of clients/ and a class of installers.py. Its program is run as `PROGRAM FEATURE` with BOOTSTRAP
 and TOPIC in its environment, TOPIC naming a topic of its own that does not exist yet. It exits with 0 if the feature
@@ -354,7 +354,7 @@ def main(words):
         skipped["keycloak"] = str(error)
         harness.say(f"keycloak: SKIPPED: {error}")
     if not arguments.no_matrix and not arguments.feature:
-        matrix.write(ROOT / "docs" / "kafka-clients.md", columns, FEATURES)
+        matrix.write(ROOT / "docs/reference/kafka-clients.md", columns, FEATURES)
         if written:
             transcripts.write(folder / "kafka-tools.md", written)
     columns |= others  # which are no Kafka clients, and so not in the matrix

@@ -80,7 +80,7 @@ class MatrixTest(unittest.TestCase):
         self.assertEqual(matrix.read(text, FEATURES), columns)
 
     def test_the_page_of_the_project_has_a_place_for_it(self):
-        matrix.read((ROOT / "docs" / "kafka-clients.md").read_text(), interop.FEATURES)
+        matrix.read((ROOT / "docs/reference/kafka-clients.md").read_text(), interop.FEATURES)
 
     def test_a_page_without_that_place_is_refused(self):
         with self.assertRaises(ValueError):

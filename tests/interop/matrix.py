@@ -1,4 +1,4 @@
-"""The matrix of docs/kafka-clients.md: client and version by feature, as the last runs found it."""
+"""The matrix of docs/reference/kafka-clients.md: client and version by feature, as the last runs found it."""
 
 import re
 

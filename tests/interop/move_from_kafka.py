@@ -1,6 +1,6 @@
 """A real Kafka with TLS and SCRAM is mirrored under load, while the mirror and nodes of both clusters are killed. Then
-follows the cut-over of docs/moving-from-kafka.md, with default settings. mirror.py starts this with the Python clients'
-interpreter, the folder of Kafka's jars, and the programs as JSON.
+follows the cut-over of docs/operate/moving-from-kafka.md, with default settings. mirror.py starts this with the Python
+clients' interpreter, the folder of Kafka's jars, and the programs as JSON.
 
 The groups' programs run as `share` (consumer_protocol.py), and Kafka Streams as `transform` (exactly_once.py). All read
 the topic of payments. librdkafka is the reader that judges. Exit: 0, or 1 with the finding.

@@ -46,7 +46,7 @@ class PythonTest(unittest.TestCase):
             self.assertEqual(code, 0, printed)
 
     def test_the_client_its_page_and_the_service_pass_the_type_checker_for_the_oldest_python(self) -> None:
-        shown = re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs" / "python.md").read_text())
+        shown = re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs/develop/clients/python.md").read_text())
         shown.append("import grpc\nfrom jangada.v1 import admin_pb2, admin_pb2_grpc\n"
                      "admin = admin_pb2_grpc.AdminStub(grpc.insecure_channel('127.0.0.1:7092'))")
         # An ignored error that is none is an error, so these lines prove that the types are more than Any.

@@ -155,7 +155,7 @@ class KafkaProducer(Producer):
             if error.args[0].code() != confluent_kafka.KafkaError.INVALID_TXN_STATE:
                 raise
             # The coordinator never heard of the transaction, and takes this for an abort of the last commit
-            # (docs/kafka.md). The comparison still demands that none of its records is committed.
+            # (docs/reference/kafka.md). The comparison still demands that none of its records is committed.
             self.close()
             self._producer = confluent_kafka.Producer(self._settings)
             retry(self._producer.init_transactions, self._patience)

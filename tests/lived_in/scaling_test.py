@@ -1,4 +1,4 @@
-"""The procedures of docs/scaling.md, on the lived-in cluster."""
+"""The procedures of docs/operate/scaling.md, on the lived-in cluster."""
 
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE

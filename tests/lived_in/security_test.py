@@ -1,4 +1,4 @@
-"""The procedures of docs/security.md and docs/tls.md, on the lived-in cluster. It begins as an open one."""
+"""The procedures of docs/operate/security/security.md and tls.md, on the lived-in cluster, which begins open."""
 
 import shutil
 import socket

@@ -1,4 +1,4 @@
-"""The lived-in cluster is mirrored into a standby, hands over to it, and takes over again: docs/mirroring.md."""
+"""The lived-in cluster is mirrored into a standby, hands over, and takes over again: docs/operate/mirroring.md."""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""The bytes of a stopped node's data folder, by kind of file and block (docs/storage-format.md).
+"""The bytes of a stopped node's data folder, by kind of file and block (docs/internals/storage-format.md).
 
 Standard library only.
 """

@@ -1,4 +1,4 @@
-"""The steps of docs/upgrading.md, on a lived-in cluster that the programs in JANGADA_RELEASED have filled."""
+"""The steps of docs/operate/upgrading.md, on a lived-in cluster that the programs in JANGADA_RELEASED have filled."""
 
 import unittest
 

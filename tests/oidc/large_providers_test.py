@@ -1,4 +1,7 @@
-"""The recipes of docs/identity-providers.md, against stand-ins that issue tokens as each provider documents them."""
+"""The recipes of docs/operate/security/identity-providers.md, against stand-ins.
+
+They issue tokens as each provider documents them.
+"""
 
 import json
 import pathlib
@@ -62,7 +65,7 @@ class Google(IdentityProvider):
 
 def recipe(heading: str) -> list[str]:
     """The options under that heading, but for the issuer and the secret's path."""
-    section = (ROOT / "docs" / "identity-providers.md").read_text().split(f"\n### {heading}\n")[1]
+    section = (ROOT / "docs/operate/security/identity-providers.md").read_text().split(f"\n### {heading}\n")[1]
     options = dict(re.findall(r"(?m)^(oidc\.\w+): ([^#\n]+)", section.split("```")[1]))
     return [f"{name}={value.strip().strip('[]').replace(', ', ';')}" for name, value in options.items()
             if name not in ("oidc.issuer", "oidc.console_client_secret_file")]

@@ -36,7 +36,8 @@ def installed(test: unittest.TestCase) -> Machine:
 class DebianTest(unittest.TestCase):
     def test_the_first_commands_read_a_record_back_in_a_minute_and_no_removal_deletes_it(self) -> None:
         machine = self.enterContext(debian_machine.booted())
-        commands = [line for line in shown("docs/install.md", INSTALL).splitlines() if not line.startswith("scripts/")]
+        commands = [line for line in shown("docs/operate/install.md", INSTALL).splitlines()
+                    if not line.startswith("scripts/")]
         began = time.monotonic()
         printed = [machine.sh(command, online=INSTALL in command) for command in commands]
         seconds = time.monotonic() - began
@@ -58,7 +59,7 @@ class DebianTest(unittest.TestCase):
         debian_machine.connect(machines)
         for machine, value in ((first, "ours"), (second, "mine")):
             machine.sh(f"systemctl enable --now jangada; jangada produce events --create --value {value}")
-        listen, join = shown("docs/install.md", "node listen").splitlines()
+        listen, join = shown("docs/operate/install.md", "node listen").splitlines()
         self.assertRaisesRegex(AssertionError, "until `jangada node listen 10.0.0.1`", third.sh, join)
         self.assertRaisesRegex(AssertionError, "not an address of this machine", third.sh, listen)
         self.assertRaisesRegex(AssertionError, "open to other machines", first.sh, "jangada node listen 10.0.0.1")
@@ -68,17 +69,17 @@ class DebianTest(unittest.TestCase):
         self.assertIn("node 2 of", second.sh("jangada node join 10.0.0.1 --set-aside --allow-anonymous"))
         self.assertIn("node 3 of a cluster of 3", third.sh(join))
         self.assertEqual(third.unit("UnitFileState"), "enabled")
-        third.sh(shown("docs/install.md", "--replicas 3"))
-        second.sh(shown("docs/install.md", "before-join-1"))
+        third.sh(shown("docs/operate/install.md", "--replicas 3"))
+        second.sh(shown("docs/operate/install.md", "before-join-1"))
         first.sh("systemctl stop jangada")
         self.assertEqual(third.sh("sudo -u nobody jangada consume events"), "ours\nmine\n")
 
 
 class SecurityTest(unittest.TestCase):
-    """The commands of docs/security.md. The first machine is also the operator's."""
+    """The commands of docs/operate/security/security.md. The first machine is also the operator's."""
 
     def block(self, text: str) -> str:
-        return shown("docs/security.md", text)
+        return shown("docs/operate/security/security.md", text)
 
     def install_certificates(self, machines: list[Machine]) -> None:
         machines[0].sh("apt install --no-install-recommends curl kcat", online=True)
@@ -99,10 +100,10 @@ class SecurityTest(unittest.TestCase):
         printed = first.sh(self.block("user create") + self.block("kcat") + self.block("--client reports"))
         self.assertEqual(printed.splitlines().count("first payment"), 2, printed)
         self.assertRaisesRegex(AssertionError, "exit 5", first.sh, "sudo -u nobody jangada consume payments")
-        refusals = shown("docs/access-control.md", "audit.refused.log")
+        refusals = shown("docs/operate/security/access-control.md", "audit.refused.log")
         wait_until(lambda: '"outcome":"denied"' in first.sh(refusals), 60, "the audit log")
 
-        renew, install = shown("docs/tls.md", "cert renew").splitlines()
+        renew, install = shown("docs/operate/security/tls.md", "cert renew").splitlines()
         first.sh(renew)
         for number, machine in enumerate(machines, 1):
             shutil.copy(first.path(f"/srv/certs/node-10.0.0.{number}/tls.crt"), machine.path("/srv"))
@@ -117,7 +118,8 @@ class SecurityTest(unittest.TestCase):
         machine.sh("jangada node listen 10.0.0.1 --allow-anonymous; jangada produce events --create --value kept")
         self.install_certificates([machine])
         closed = machine.sh(f"grep -v ^allow_anonymous {CONFIG}")
-        (transition,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "security.md").read_text())
+        page = (ROOT / "docs/operate/security/security.md").read_text()
+        (transition,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", page)
         machine.path(CONFIG).write_text(closed + transition)
         self.assertEqual(machine.sh("systemctl restart jangada; jangada consume events"), "kept\n")
         self.assertRegex(machine.sh(self.block("curl")), "jangada_grpc_anonymous_calls_total [1-9]")
@@ -252,7 +254,7 @@ class TarballTest(unittest.TestCase):
     def test_it_is_a_service_of_a_bare_debian_13_and_resolves_names(self) -> None:
         machine = self.enterContext(debian_machine.booted("trixie"))
         debian_machine.connect([machine])
-        machine.sh("cd build/packages\n" + shown("docs/install.md", "tar -xf"))
+        machine.sh("cd build/packages\n" + shown("docs/operate/install.md", "tar -xf"))
         machine.sh("jangada produce events --create --value unpacked")
         machine.sh("jangada node listen 10.0.0.1 --allow-anonymous")
         self.assertEqual(machine.sh("jangada consume events"), "unpacked\n")

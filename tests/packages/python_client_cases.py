@@ -23,7 +23,8 @@ from tests.packages.support import ROOT, Cluster, wait_until
 
 class ClientTest(ClusterCase):
     def test_the_page_runs(self) -> None:
-        shown = "".join(re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs" / "python.md").read_text()))
+        page = (ROOT / "docs/develop/clients/python.md").read_text()
+        shown = "".join(re.findall(r"(?ms)^```python\n(.*?)^```", page))
         with contextlib.redirect_stdout(io.StringIO()) as printed:
             exec(shown.replace("127.0.0.1:7092", self.cluster.address(1)), {})
         self.assertIn("b'alice' b'logged in'", printed.getvalue())

@@ -295,7 +295,8 @@ int ListSeeds(const Arguments& arguments) {
 
 int Main(int argc, char** argv) {
   Arguments arguments;
-  CLI::App app("Runs whole clusters in virtual time and judges them; see docs/contributing.md.");
+  CLI::App app(
+      "Runs whole clusters in virtual time and judges them; see docs/internals/contributing.md.");
   auto* seed = app.add_option("--seed", arguments.seed, "replay this one seed");
   auto* seeds =
       app.add_option("--seeds", arguments.seeds, "run so many seeds")->check(CLI::PositiveNumber);

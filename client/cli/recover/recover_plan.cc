@@ -120,7 +120,7 @@ Result<Cluster> ClusterOf(const std::vector<v1::SurveyResponse>& surveys) {
                       ? "no node answers that holds anything of a cluster"
                       : "every copy of the controller's log that is left is damaged, so the list "
                         "of partitions is uncertain: nothing can be recovered; keep the nodes' "
-                        "directories, and restore a backup (docs/backup.md)");
+                        "directories, and restore a backup (docs/operate/backup.md)");
   }
   for (const v1::SurveyResponse* survey : members) {
     if (survey->node_id() == best->node) cluster.newest = survey;

@@ -19,7 +19,7 @@ class JangadaError(Exception):
 
     def __init__(self, message: str, code: str = "INTERNAL", retriable: bool = False, maybe_done: bool = False) -> None:
         super().__init__(message)
-        self.code = code  # a stable name of docs/grpc.md, such as "UNKNOWN_TOPIC"
+        self.code = code  # a stable name of docs/develop/clients/grpc.md, such as "UNKNOWN_TOPIC"
         self.retriable = retriable  # the same call may succeed later
         self.maybe_done = maybe_done  # the call may have taken effect, or a part of it
         self.topic: str | None = None  # the partition concerned, where the node named one

@@ -222,8 +222,10 @@ Words ShellLinesOf(const std::string& page) {
 }
 
 TEST(Pages, EveryCommandThatTheyShowCanBeRead) {
-  for (const auto& [page, at_least] : std::map<std::string, int>{
-           {"README.md", 8}, {"docs/operating.md", 10}, {"docs/incidents.md", 15}}) {
+  for (const auto& [page, at_least] :
+       std::map<std::string, int>{{"README.md", 8},
+                                  {"docs/operate/operating.md", 10},
+                                  {"docs/operate/incidents.md", 15}}) {
     int seen = 0;
     for (const std::string& line : ShellLinesOf(page)) {
       for (const Words& words : CommandsOf(line)) {

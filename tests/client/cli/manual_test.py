@@ -1,4 +1,6 @@
-"""docs/cli.md is what the program says of itself: `jangada __manual >docs/cli.md` brings it up to date."""
+"""docs/reference/cli.md is what the program says of itself.
+
+`jangada __manual >docs/reference/cli.md` brings it up to date."""
 
 import json
 import re
@@ -18,10 +20,11 @@ class ManualTest(unittest.TestCase):
     def test_the_page_is_current(self):
         printed = run("__manual").stdout
         self.assertIn("## jangada topic", printed)
-        self.assertEqual((ROOT / "docs" / "cli.md").read_text(), printed, "run: jangada __manual >docs/cli.md")
+        self.assertEqual((ROOT / "docs/reference/cli.md").read_text(), printed,
+                         "run: jangada __manual >docs/reference/cli.md")
 
     def test_every_shape_in_the_page_is_json(self):
-        page = (ROOT / "docs" / "cli.md").read_text()
+        page = (ROOT / "docs/reference/cli.md").read_text()
         shapes = re.findall(r"With `-o json`:\n\n```\n(.*?)```", page, re.DOTALL)
         self.assertGreater(len(shapes), 20)
         for shape in shapes:
@@ -29,7 +32,7 @@ class ManualTest(unittest.TestCase):
                 json.loads(one)
 
     def test_links_of_the_page_have_their_heading(self):
-        page = (ROOT / "docs" / "cli.md").read_text()
+        page = (ROOT / "docs/reference/cli.md").read_text()
         headings = {re.sub(r"[^a-z0-9 -]", "", line.lstrip("# ").lower()).replace(" ", "-")
                     for line in page.splitlines() if line.startswith("#")}
         for anchor in re.findall(r"\]\(#([^)]+)\)", page):

@@ -15,7 +15,8 @@ namespace jangada::server::bucket {
 namespace {
 
 constexpr CommitStamp kStamp{.coordinator = 9, .term = 2, .index = 30};
-constexpr const char* kStoredFormat = "stored data has these bytes; see docs/storage-format.md";
+constexpr const char* kStoredFormat =
+    "stored data has these bytes; see docs/internals/storage-format.md";
 
 AdvanceWatermark Through(const CommitStamp& stamp) {
   AdvanceWatermark command{.watermark = {.uploaded_ms = 5}, .date_ms = 6};

@@ -1,5 +1,6 @@
-"""The alert rules and the dashboard of deploy/: promtool accepts them, they ask only for metrics that docs/metrics.md
-lists (which monitoring_tests holds to what a node prints), and each alert fires in its incident and in no other.
+"""The alert rules and the dashboard of deploy/: promtool accepts them, they ask only for metrics that
+docs/reference/metrics.md lists (which monitoring_tests holds to what a node prints), and each alert fires in its
+incident and in no other.
 """
 
 import json
@@ -209,7 +210,7 @@ class AlertsTest(unittest.TestCase):
         self.promtool("check", "rules", text=json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
 
     def test_only_metrics_that_exist_are_asked_for(self) -> None:
-        rows = re.findall(r"^\| `(\w+)\S* \| (\w+) \|", (ROOT / "docs" / "metrics.md").read_text(), re.MULTILINE)
+        rows = re.findall(r"^\| `(\w+)\S* \| (\w+) \|", (ROOT / "docs/reference/metrics.md").read_text(), re.MULTILINE)
         known = {name + suffix for name, kind in rows
                  for suffix in (["_bucket", "_sum", "_count"] if kind == "histogram" else [""])}
         asked = set(re.findall(r"\b(?:jangada|process)_\w+", RULES.read_text() + DASHBOARD.read_text()))

@@ -110,8 +110,8 @@ TEST(FamiliesTest, TheBackupHasSeriesOnlyWithABucketAndItsAgeOnlyOnceItIsKnown) 
   EXPECT_EQ(scrape.Value("jangada_backup_age_seconds"), 2.5);
   EXPECT_EQ(scrape.Value("jangada_backup_stored_bytes"), 7);
   EXPECT_EQ(scrape.Value("jangada_bucket_requests_total{kind=\"list\"}"), 3);
-  EXPECT_THAT(testing::Disagreements(testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/metrics.md"),
-                                     scrape),
+  EXPECT_THAT(testing::Disagreements(
+                  testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/reference/metrics.md"), scrape),
               ::testing::Not(::testing::Contains(::testing::HasSubstr("jangada_b"))));
 }
 
@@ -125,7 +125,7 @@ TEST(FamiliesTest, TheSameFamiliesAreThereWhenThereIsNothingToCount) {
 TEST(FamiliesTest, TheManualExplainsEachAndNoOther) {
   NodeStats stats = Sample(1);
   stats.per_partition = true;
-  const auto explained = testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/metrics.md");
+  const auto explained = testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/reference/metrics.md");
   EXPECT_GT(explained.size(), 50u);
   EXPECT_THAT(testing::Disagreements(explained, ParseStrictly(Expose(FamiliesOf(stats)))),
               IsEmpty());

@@ -44,7 +44,7 @@ TEST_F(StatusMapTest, TheLongestErrorFitsIntoTheMetadataOfEveryClient) {
   const TopicPartition where{umlauts, 1};
   for (const std::string& quoted : {std::string(100'000, 'x'), umlauts}) {
     const Error error{ErrorCode::kInvalidArgument,
-                      "There is no setting \"" + quoted + "\"; see docs/cli.md."};
+                      "There is no setting \"" + quoted + "\"; see docs/reference/cli.md."};
     const grpc::Status status = StatusOf(error, &where, broker_);
     const size_t encoded =
         3 * status.error_message().size() + (status.error_details().size() + 2) / 3 * 4;
@@ -53,7 +53,7 @@ TEST_F(StatusMapTest, TheLongestErrorFitsIntoTheMetadataOfEveryClient) {
     ASSERT_TRUE(detail.has_value());
     EXPECT_EQ(detail->code(), "INVALID_ARGUMENT");
     EXPECT_TRUE(detail->message().starts_with("There is no setting \""));
-    EXPECT_TRUE(detail->message().ends_with("\"; see docs/cli.md."));
+    EXPECT_TRUE(detail->message().ends_with("\"; see docs/reference/cli.md."));
     EXPECT_NE(detail->message().find(std::to_string(error.message.size()) + " bytes in all"),
               std::string::npos);
   }
