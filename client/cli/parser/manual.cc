@@ -142,7 +142,7 @@ Errors go to stderr, as one sentence with the next step in it, or with `-o json`
 {"error": {"code": "string", "message": "string", "exit_code": "integer"}}
 ```
 
-`code` is the API's name for it ([grpc.md](grpc.md)), or `INTERRUPTED`. In the shapes below the type stands in place of a value, one
+`code` is the API's name for it ([grpc.md](../develop/clients/grpc.md)), or `INTERRUPTED`. In the shapes below the type stands in place of a value, one
 element in place of a list's, `*` for any key, and a key that may be missing ends in `?`.
 )";
 
