@@ -5,7 +5,7 @@
 #   scripts/chaos.sh [--faults WORD[,WORD...]] [--minutes M] [--nodes 3|5] [--seed N] [--workload WORD | --bank | --compact | --everything] ...
 #
 # All options: scripts/chaos.sh --help. Needs root on one Linux machine; touches nothing but what it creates itself:
-# namespaces, loop devices and files below build/chaos. docs/internals/contributing.md says how to read the verdict.
+# namespaces, loop devices and files below build/chaos. docs/start/fault-injection.md says how to read the verdict.
 # The workloads in Python install their libraries into build/tools at their first run.
 # JANGADA_BIN names another folder of programs than build/release/bin.
 set -euo pipefail

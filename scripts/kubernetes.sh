@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the Helm chart, the compose file and the image, without Docker and without a kubelet.
-# docs/operate/kubernetes.md says what that shows and what it does not. Needs root: all runs in namespaces of its own,
+# docs/internals/contributing.md says what that shows. Needs root: all runs in namespaces of its own,
 # which reach no other machine.
 #
 #   scripts/kubernetes.sh [render] [values] [api] [rollout] [oidc] [compose] [chart]

@@ -11,5 +11,6 @@ if(NOT JANGADA_SANITIZED)
 
   jangada_python_test(go_example_test LABELS docs downloads)
   jangada_python_test(pages_test)
+  jangada_python_test(recipes_test LABELS docs downloads)
   jangada_python_test(tutorial_test LABELS docs downloads)
 endif()

@@ -108,6 +108,12 @@ class ExamplesTest(unittest.TestCase):
     def test_payments_of_the_python_producer_reach_both_consumers_though_a_node_dies(self):
         self.payments_flow("python")
 
+    def test_the_manuals_test_under_faults_passes(self):
+        environment = dict(os.environ, PATH=f"{os.environ['JANGADA_BIN']}:{os.environ['PATH']}")
+        printed = workshop.run(EXAMPLES / "test_under_faults.sh", self.folder / "cpp", harness.free_offset(3),
+                               cwd=workshop.ROOT, env=environment)
+        self.assertIn("passed: 18000 orders", printed)
+
     def test_the_notifier_accepts_payments_and_rejects_one_without_an_account(self):
         with harness.Cluster(nodes=1, settings=["shards=1", "groups.partitions=1"]) as cluster:
             cluster.run("produce", "payments", "--create", "--value", "{}")

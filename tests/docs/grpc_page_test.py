@@ -77,7 +77,7 @@ class ServiceTest(unittest.TestCase):
         sections = dict(part.split("\n", 1) for part in PAGE.read_text().split("\n## "))
         for file in (workshop.ROOT / "proto/jangada/v1").glob("*.proto"):
             for service in re.findall(r"(?m)^service (\w+) {", file.read_text()):
-                link = f"[`{service}`](../proto/jangada/v1/{file.name})"
+                link = f"[`{service}`](../../../proto/jangada/v1/{file.name})"
                 (row,) = (line for line in sections["# The gRPC API"].splitlines() if link in line)
                 if file.stem not in ("log", "group", "peer"):
                     for call in calls(file.stem):
@@ -119,3 +119,28 @@ class ServiceTest(unittest.TestCase):
                 answer = workshop.run("bash", "-euc", command, env=environment, timeout=60)
                 if kind == "json":
                     self.assertTrue(agrees(json.loads(shown), json.loads(answer)), f"{heading}: {answer}")
+
+    def test_the_plain_readers_get_through_transactions_and_compaction(self):
+        def readers(language):
+            return [text for heading, _, text, _ in self.of(language)
+                    if heading != "Transactions" and re.search(r"[Ll]og[./](Consume|Fetch|ListOffsets)\b", text)]
+
+        environment = dict(os.environ, PATH=f"{workshop.python_clients.TOOLS}:{os.environ['PATH']}")
+        settings = ["shards=1", "groups.partitions=1", "transactions.partitions=1", "groups.initial_rebalance_delay_ms=0"]
+        with workshop.harness.Cluster(nodes=1, settings=settings) as cluster:
+            cluster.run("topic", "create", "orders", "--partitions", "2", "--set", "cleanup.policy=compact")
+            for partition in "01":
+                produce = ["produce", "orders", "--partition", partition, "--key", "alice"]
+                cluster.run(*produce, "--value", "old")
+                cluster.run(*produce, "--value", "new", "--transaction")
+            workshop.harness.wait_until(lambda: cluster.run("consume", "orders").count("new") == 2, 60, "the markers")
+            cluster.run("topic", "compact", "orders", "--wait", "--timeout", "60")
+
+            self.assertEqual((len(readers("sh")), len(readers("python"))), (3, 4))
+            for text in readers("sh"):
+                workshop.run("bash", "-euc", workshop.with_ports_of(cluster, text), env=environment, timeout=60)
+            code = self.of("python")[0][2] + "first = log_pb2.ProduceResponse()\n" + "".join(readers("python"))
+            code = workshop.with_ports_of(cluster, code.replace("assert read == 1004", "assert read == 2"))
+            printed = workshop.run(workshop.python_clients.with_clients(), "-c", code, timeout=60)
+            self.assertIn("1 records from b'new'", printed)
+            self.assertIn("2 orders were billed", printed)

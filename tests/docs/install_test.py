@@ -59,7 +59,7 @@ class InstallTest(unittest.TestCase):
         self.assertIn("complete -F _jangada jangada", script)
 
     def test_the_configuration_that_the_operators_page_shows_is_valid(self):
-        page = (workshop.ROOT / "docs/operate/operating.md").read_text()
+        page = (workshop.ROOT / "docs/operate/install.md").read_text()
         shown = re.findall(r"^```yaml\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
         nodes = [text for text in shown if text.startswith("data_dir:")]
         self.assertEqual(len(nodes), 1)

@@ -13,7 +13,9 @@ from tests.docs.shown_commands import ROOT
 
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
 FOLDERS = {path.name for path in ROOT.iterdir() if path.is_dir() and path.name[0] != "."} - {"build"}
-SOURCES = {".h", ".cc", ".py", ".sh", ".proto", ".txt", ".cmake", ".yaml", ".service"}
+SOURCES = {".h", ".cc", ".py", ".sh", ".proto", ".txt", ".cmake", ".yaml", ".yml", ".service", ".toml", ".js", ".tpl"}
+# Other tests run the C++ and Python of these pages. All other pages quote it from docs/examples.
+RUN_FROM_THE_PAGE = {"cpp": {"grpc.md"}, "python": {"README.md", "grpc.md", "python.md", "queues.md", "tutorial.md"}}
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 PATH = re.compile(r"[\w.-]+(?:/[\w.-]+)*/?")
 PLACEHOLDER = re.compile(r"\b(?!README\b)[A-Z]{2,}\b")  # tests/sim/mutants/NAME.txt
@@ -88,17 +90,39 @@ class PagesTest(unittest.TestCase):
         self.complaints([(page, line, wrong_path(code)) for page in PAGES
                          for line, code in shown_commands.code_in_text(page.read_text())])
 
-    def test_the_readme_lists_every_page(self) -> None:
-        table = (ROOT / "README.md").read_text().partition("\n## Pages\n")[2]
-        listed = {ROOT / link for link in LINK.findall(table)}
-        self.assertEqual(set(PAGES) - listed, {ROOT / "README.md"})
+    def test_the_index_lists_every_page(self) -> None:
+        index = ROOT / "docs" / "README.md"
+        listed = {(index.parent / link).resolve() for link in LINK.findall(index.read_text())}
+        self.assertEqual(set(PAGES) - listed, {ROOT / "README.md", index})
+        self.assertIn("docs/README.md", LINK.findall((ROOT / "README.md").read_text()))
 
-    def test_only_two_pages_name_feature_levels_and_releases(self) -> None:
-        releases = re.findall(r"(?m)^\| ([0-9a-f]{7}) \|", (ROOT / "docs/operate/upgrading.md").read_text())
+    def test_quoted_code_is_that_of_the_examples(self) -> None:
+        examples = [" ".join(file.read_text().split()) for pattern in ("cpp/*.cc", "python/*.py", "*.sh")
+                    for file in (ROOT / "docs" / "examples").glob(pattern)]
+        found = []
+        for page in PAGES:
+            text = page.read_text()
+            languages = {language for language, pages in RUN_FROM_THE_PAGE.items() if page.name not in pages}
+            for block in re.finditer(r"(?ms)^```(\w+)\n(.*?)^```$", text):
+                if block[1] in languages or (page.name, block[1]) == ("testing.md", "bash"):
+                    quoted = any(" ".join(block[2].split()) in example for example in examples)
+                    line = text.count("\n", 0, block.start()) + 1
+                    found.append((page, line, "" if quoted else "no program of docs/examples has this code"))
+        self.complaints(found)
+        self.assertGreater(len(found), 8)
+
+    def test_alerts_that_the_pages_name_exist(self) -> None:
+        rules = re.findall(r"- alert: (\w+)", (ROOT / "deploy" / "prometheus-alerts.yml").read_text())
+        named = {name for page in PAGES for name in re.findall(r"`(Jangada[A-Z]\w+)`", page.read_text())}
+        self.assertEqual(named - {"JangadaError"} - set(rules), set())
+        self.assertGreater(len(named), 10)
+
+    def test_only_the_pages_on_upgrades_and_formats_name_feature_levels_and_releases(self) -> None:
+        releases = re.findall(r"\| ([0-9a-f]{7}) \|", (ROOT / "docs/operate/upgrading.md").read_text())
         self.assertGreater(len(releases), 2)
         named = re.compile(rf"\blevel(?:\]\(\S+\))?\s+\d|{'|'.join(releases)}", re.IGNORECASE)
-        pages = {page.name for page in PAGES if named.search(re.sub(r"\]\(\S*#from-\w+\)", "", page.read_text()))}
-        self.assertEqual(pages, {"upgrading.md", "storage-format.md"})
+        pages = {page.name for page in PAGES if named.search(page.read_text())}
+        self.assertEqual(pages, {"upgrading.md", "older-releases.md", "storage-format.md"})
 
     def test_the_image_is_named_by_this_version(self) -> None:
         version = re.findall(r"project\(jangada VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text())
@@ -114,14 +138,14 @@ class PagesTest(unittest.TestCase):
 
     def test_pages_that_the_sources_name_exist(self) -> None:
         found = []
-        for folder in FOLDERS - {"docs"}:
-            for source in (ROOT / folder).rglob("*"):
-                if source.suffix not in SOURCES or source == pathlib.Path(__file__):
-                    continue
-                text = source.read_text(errors="replace")
-                for named in re.finditer(r"\bdocs/[\w/-]+\.md", text):
-                    if not (ROOT / named[0]).exists():
-                        found.append((source, text.count("\n", 0, named.start()) + 1, f"there is no {named[0]}"))
+        sources = {file for folder in FOLDERS - {"docs"} for file in (ROOT / folder).rglob("*")} | set(ROOT.iterdir())
+        for source in sorted(sources - {pathlib.Path(__file__)}):
+            if source.suffix not in SOURCES and source.name != "Dockerfile":
+                continue
+            text = source.read_text(errors="replace")
+            for named in re.finditer(r"\bdocs/[\w/-]+\.md(#[\w-]+)?", text):
+                line = text.count("\n", 0, named.start()) + 1
+                found.append((source, line, wrong_link(ROOT / "README.md", named[0])))
         self.complaints(found)
 
 
@@ -162,7 +186,7 @@ lines' | build/release/bin/jangada produce events --key-separator "$(printf '\\t
     def test_links_and_paths_that_lead_nowhere_are_named(self) -> None:
         page = ROOT / "docs/operate/operating.md"
         self.assertEqual(wrong_link(page, "../../README.md"), "")
-        self.assertEqual(wrong_link(page, "#sizing"), "")
+        self.assertEqual(wrong_link(page, "#restart"), "")
         self.assertIn("no file", wrong_link(page, "nowhere.md"))
         self.assertIn("no heading", wrong_link(page, "../../README.md#nowhere"))
         self.assertEqual(wrong_path("docs/operate/operating"), "")

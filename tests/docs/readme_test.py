@@ -91,6 +91,6 @@ class ReadmeTest(unittest.TestCase):
                 subprocess.run(["scripts/cluster.sh", "stop"], cwd=folder, env=environment, capture_output=True,
                                timeout=60)
         self.assertEqual(result.returncode, 0, result.stdout[-3000:] + result.stderr[-3000:])
-        for expected in ("hello, jangada", "hello, raft", "hello, Kafka", "0 alice 2 apples",
+        for expected in ("hello, jangada", "hello, raft", "hello, Kafka", "0 alice 2 apples", "3 pears",
                          "10000 payments acknowledged"):
             self.assertIn(expected, result.stdout)

@@ -40,6 +40,10 @@ class ContentsTest(unittest.TestCase):
         run("tar", "-xf", *self.folder.glob("*.tar.gz"), "-C", self.folder)
         top = next(self.folder.glob("*/bin")).parent.rename(self.folder.resolve() / "a b:c;ç")
         self.check_notices(top / "share")
+        index = top / "share/doc/jangada/docs/README.md"
+        pages = set(re.findall(r"\]\((\S+\.md)\)", index.read_text())) - {"examples/README.md"}
+        self.assertGreater(len(pages), 40)
+        self.assertEqual([page for page in pages if not (index.parent / page).exists()], [])
         self.assertIn("ExecStart=/opt/jangada/bin/jangada-server ", (top / "share/jangada/jangada.service").read_text())
         links = self.folder / "links"
         links.mkdir()

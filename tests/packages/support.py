@@ -23,9 +23,9 @@ def run(*words: object, timeout: float = 500, **options: Any) -> str:
 
 
 def write_fetching_project(folder: pathlib.Path) -> None:
-    """The C++ example, with the FetchContent lines of docs/operate/install.md in place of find_package."""
+    """The C++ example, with the FetchContent lines of docs/develop/clients/cpp.md in place of find_package."""
     shutil.copytree(ROOT / "docs" / "examples" / "cpp", folder)
-    page = (ROOT / "docs/operate/install.md").read_text()
+    page = (ROOT / "docs/develop/clients/cpp.md").read_text()
     shown = page[page.index("include(FetchContent)"):].partition("```")[0]
     before, after = (folder / "CMakeLists.txt").read_text().split("find_package(jangada 0.1 REQUIRED)")
     (folder / "CMakeLists.txt").write_text(before + shown + after)

@@ -23,7 +23,7 @@ from tests.fixture.local_cluster import Cluster, wait_until
 JOBS = "jobs"
 HELD = 0  # its offset
 PATIENCE = 90
-NODE_MIB, QUEUE_MIB = 300, 60  # the bounds of docs/operate/operating.md and docs/develop/queues.md
+NODE_MIB, QUEUE_MIB = 300, 60  # the bounds of docs/operate/production.md and docs/reference/limits.md
 EXPECTED_RATE = 10_000  # jobs a second: the first date comes when the ordinary ones should be done
 
 

@@ -5,7 +5,8 @@ project(payments CXX)
 
 find_package(jangada 0.1 REQUIRED)
 
-foreach(program payments_producer payments_consumer payments_settler payments_worker payments_notifier)
+foreach(program hello send_orders bill_orders
+    payments_producer payments_consumer payments_settler payments_worker payments_notifier)
   add_executable(${program} ${program}.cc)
   target_link_libraries(${program} PRIVATE jangada::client)
 endforeach()

@@ -1,4 +1,4 @@
-// Calls of the JSON API (docs/operate/console.md). Its 64-bit numbers are strings, and its bytes are base64.
+// Calls of the JSON API (docs/develop/clients/http.md). Its 64-bit numbers are strings, and its bytes are base64.
 
 export const MAX_BODY_BYTES = 2 << 20;
 const TIMEOUT_MS = 40_000; // longer than the node's own limit

@@ -13,7 +13,7 @@ from tests.fixture.local_cluster import BIN, ROOT, Cluster
 from tests.fixture.namespaces import run_this_test_within
 from tests.server.console.console_client import Client, encoded
 
-MANUAL = (ROOT / "docs/operate/console.md").read_text()
+MANUAL = (ROOT / "docs/develop/clients/http.md").read_text()
 PASSWORD = "água: doze letras"
 CREATE = "/api/v1/Admin/CreateTopic"
 MAX_CALLS = 32
