@@ -19,7 +19,7 @@ from tests.backup.case import (
 )
 from tests.backup.stock_clients import Reader
 from tests.bench import kafka_bulk
-from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_upload, tiered
+from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_moment, await_upload, tiered
 from tests.fixture.local_cluster import BIN, wait_until
 
 COMPACTED = ("cleanup.policy=compact", "delete.retention.ms=100")
@@ -91,7 +91,7 @@ class RestoreTest(BucketCase):
             source.create(topic)
             produce(source, topic, values(50))
         before = {topic: records(source, topic) for topic in ("expired", "purged")}
-        moment_ms = await_upload(source.json)
+        moment_ms = await_moment(source.json)
         source.do("topic", "alter", "expired", "--set", "retention.ms=1")
         source.do("topic", "delete", "purged", "--purge")
         wait_until(lambda: listed_offset(source, "expired", raw_kafka.EARLIEST) == 50, PATIENCE, "retention", 0.2)
@@ -110,6 +110,18 @@ class RestoreTest(BucketCase):
         await_rounds(source, 10)
         await_upload(source.json)  # it still owns the backup
         self.assertEqual(rehearsal.requests("puts", "deletes"), 0)
+
+    def test_a_moment_has_its_records_though_each_tail_is_dated_after_the_date_that_it_completes(self):
+        source = self.start("object_storage.interval_ms=1000")  # so that status shows each round
+        source.create("orders")
+        self.bucket.set_faults(delay_s=0.02, only=["list"])  # a round dates the image, lists, and dates the tail
+        await_upload(source.json)
+        produce(source, "orders", ["before"])
+        moment_ms = await_moment(source.json)
+        produce(source, "orders", ["after"])
+        await_upload(source.json)
+        (topic,) = source.plan("--until", f"@{moment_ms}")["topics"]
+        self.assertEqual(topic["partitions"][0]["end_offset"], 1)
 
     def test_a_stale_rehearsal_is_not_taken_over_and_tiered_records_outlast_the_end_of_uploads(self):
         source = self.start(*QUICK_CHUNKS)
