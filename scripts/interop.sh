@@ -20,9 +20,10 @@
 # conda-forge. Then the lived-in cluster loses all its disks and is restored from MinIO, while producers and consumers
 # of Java, librdkafka and franz-go keep running. It is a skip without micromamba, and is left out when a CLIENT is named.
 #
-# The feature `mirror` copies a Kafka 4.4 with TLS and SCRAM, which mvn fetches, while the mirror and nodes of both
-# clusters are killed. After the cut-over, groups of Java, librdkafka and franz-go and a Streams application must go on
-# exactly. Then every client reads a mirror whose partitions end with gaps. It is left out when a CLIENT is named.
+# The feature `mirror` copies a Kafka 4.4 with TLS, SCRAM and changed defaults, which mvn fetches, into a closed cluster,
+# while the mirror and nodes of both clusters are killed. After the cut-over, groups of Java, librdkafka and franz-go and
+# a Streams application must go on exactly. Then every client reads a mirror whose partitions end with gaps. It is left
+# out when a CLIENT is named.
 #
 # The feature `typescript` builds docs/examples/typescript with npm and protoc, and runs it through a kill and a pause.
 # It is left out when a CLIENT is named.

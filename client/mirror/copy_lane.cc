@@ -26,6 +26,15 @@ constexpr size_t kLittleBytes = 256 << 10;
 constexpr int64_t kLeastPauseUs = 2'000;
 constexpr int64_t kPausePerPartitionUs = 50;
 
+/// An import may wait for those of other nodes, and the node must not take it for newer than it is.
+void AddToAges(int64_t waited_ms, ImportPart& part) {
+  if (!part.has_report()) return;
+  v1::ImportRequest::Report& report = *part.mutable_report();
+  if (report.has_complete_ago_ms())
+    report.set_complete_ago_ms(report.complete_ago_ms() + waited_ms);
+  if (report.has_offsets_ago_ms()) report.set_offsets_ago_ms(report.offsets_ago_ms() + waited_ms);
+}
+
 }  // namespace
 
 void CopyLane::Run() {
@@ -52,7 +61,7 @@ size_t CopyLane::CopyOnce(Taken& taken) {
   const auto where_of = [](const TakenPartition& one) -> const TopicPartition& {
     return one.copy->where();
   };
-  std::ranges::rotate(taken, std::ranges::upper_bound(taken, last_served_, {}, where_of));
+  std::ranges::rotate(taken, std::ranges::lower_bound(taken, first_, {}, where_of));
   Resume(taken);
   std::vector<const TakenPartition*> fetched;
   std::vector<SourcePlace> places;
@@ -65,6 +74,7 @@ size_t CopyLane::CopyOnce(Taken& taken) {
   auto pieces =
       source_.Fetch(places, {fetch_bytes_, fetched.size() < taken.size() ? 0 : kFetchWaitMs});
   const int64_t now_us = SteadyUs();
+  if (!places.empty()) first_ = places[FirstOfNextFetch(places, pieces)].where;
   Imports imports;
   size_t bytes = 0;
   for (size_t i = 0; i < pieces.size(); ++i) {
@@ -72,7 +82,6 @@ size_t CopyLane::CopyOnce(Taken& taken) {
       if (pieces[i].error().code != ErrorCode::kThrottled) Fail(*fetched[i], pieces[i].error());
       continue;
     }
-    if (pieces[i]->next_offset > places[i].offset) last_served_ = places[i].where;
     std::optional<ImportPart> part = fetched[i]->copy->OnFetched(*pieces[i], asked_us, now_us);
     if (!part) continue;
     bytes += part->batches().size();
@@ -104,7 +113,7 @@ void CopyLane::Resume(const Taken& taken) {
     if (!ends[i].ok()) return ends[i].error();
     if (parts_.stop.requested()) return Error{ErrorCode::kShuttingDown, "stopped"};
     TRY_ASSIGN(std::optional<Record> last, LastRecordOf(places[i].where, copies[i]->state()));
-    return PartitionCopy::Ends{copies[i]->state(), std::move(last), *starts[i], *ends[i]};
+    return PartitionCopy::Ends{copies[i]->state(), std::move(last), *starts[i], *ends[i], DateMs()};
   };
   for (size_t i = 0; i < probes.size(); ++i) {
     const Result<PartitionCopy::Ends> found = ends_of(i);
@@ -125,6 +134,7 @@ Result<std::optional<Record>> CopyLane::LastRecordOf(const TopicPartition& where
 
 std::vector<ImportAnswer> CopyLane::Send(Imports& imports) const {
   std::vector<ImportAnswer> answers(imports.size(), v1::ImportResponse::Partition());
+  const int64_t began_us = SteadyUs();
   std::map<std::string, std::vector<size_t>> by_node;
   for (size_t i = 0; i < imports.size(); ++i) by_node[imports[i].first->node].push_back(i);
   for (const auto& [node, places] : by_node) {
@@ -136,6 +146,7 @@ std::vector<ImportAnswer> CopyLane::Send(Imports& imports) const {
         ImportPart& part = imports[*next].second;
         bytes += part.ByteSizeLong();
         if (bytes > kMostImportBytes && next != first) break;
+        AddToAges((SteadyUs() - began_us) / 1000, part);
         *request.add_partitions() = std::move(part);
       }
       auto place = first;

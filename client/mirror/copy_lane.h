@@ -17,6 +17,8 @@ namespace jangada::client::mirror {
 struct MirrorParts {
   const SourceOptions& source;
   const Target& target;
+  const NamePattern& topics;
+  const NamePattern& groups;
   CopyTable& table;
   const Stop& stop;
 };
@@ -45,7 +47,7 @@ class CopyLane {
   const int lane_;
   Source source_{parts_.source, parts_.stop.requested()};
   int32_t fetch_bytes_ = 0;
-  TopicPartition last_served_;  // a fetch begins behind it, so that all partitions get their turn
+  TopicPartition first_;  // of the next fetch, so that all partitions get their turn
   std::jthread thread_{[this] { Run(); }};  // last; it ends once a stop is requested
 };
 

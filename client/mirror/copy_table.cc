@@ -9,14 +9,14 @@ namespace jangada::client::mirror {
 void CopyTable::Update(const SourceCluster& cluster,
                        const std::map<std::string, FollowedTopic>& topics,
                        const std::map<std::string, std::vector<std::string>>& nodes,
-                       std::set<std::string> left_out) {
+                       std::map<std::string, Uncopied> uncopied) {
   const std::lock_guard lock(mutex_);
   brokers_ = cluster.brokers;
-  left_out_ = std::move(left_out);
+  uncopied_ = std::move(uncopied);
   std::erase_if(slots_, [&topics](const auto& slot) {
     const auto topic = topics.find(slot.first.topic);
-    return topic == topics.end() || topic->second.mirror_id != slot.second.mirror_id ||
-           topic->second.source_id != slot.second.source_id;
+    return topic == topics.end() || topic->second.mirror_id != slot.second.topic.mirror_id ||
+           topic->second.source_id != slot.second.topic.source_id;
   });
   std::map<int32_t, int> led;  // by broker, so far
   for (const SourcePlace& place : PlacesOf(cluster)) {
@@ -30,13 +30,11 @@ void CopyTable::Update(const SourceCluster& cluster,
       const auto from = from_.find(place.where);
       slot.partition.copy = std::make_shared<PartitionCopy>(place.where, topic->second,
                                                             from == from_.end() ? 0 : from->second);
-      slot.source_id = topic->second.source_id;
-      slot.mirror_id = topic->second.mirror_id;
       slot.worked_us = SteadyUs();
     }
     slot.partition.leader = place.leader;
     slot.partition.node = here->second[static_cast<size_t>(place.where.partition)];
-    slot.is_compacted = topic->second.is_compacted;
+    slot.topic = topic->second;
     slot.lane = led[place.leader.broker]++ % kLanesPerBroker;
   }
 }
@@ -56,7 +54,7 @@ std::vector<TakenPartition> CopyTable::Take(int32_t broker, int lane) {
     PartitionCopy& copy = *slot.partition.copy;
     if (std::exchange(slot.compared_at, leader) != leader) copy.OnLeaderChanged();
     if (!copy.IsDue(now_us)) continue;
-    copy.SetCompacted(slot.is_compacted);
+    copy.Update(slot.topic, slot.offsets_us);
     slot.is_taken = true;
     taken.push_back(slot.partition);
   }
@@ -82,21 +80,42 @@ std::vector<PartitionNews> CopyTable::News() const {
   std::vector<PartitionNews> news;
   news.reserve(slots_.size());
   for (const auto& [where, slot] : slots_)
-    news.push_back({where, slot.mirror_id, slot.progress, now_us - slot.worked_us});
+    news.push_back(
+        {where, slot.topic.mirror_id, slot.progress, now_us - slot.worked_us, slot.offsets_us});
   return news;
 }
 
 bool CopyTable::HasReached(const SourcePlace& end) const {
   const std::lock_guard lock(mutex_);
-  if (left_out_.contains(end.where.topic)) return true;
-  const auto slot = slots_.find(end.where);
-  return slot != slots_.end() && slot->second.source_id == end.topic_id &&
-         slot->second.progress.end_offset >= end.offset;
+  if (const auto slot = slots_.find(end.where); slot != slots_.end()) {
+    return slot->second.topic.source_id == end.topic_id &&
+           slot->second.progress.end_offset >= end.offset;
+  }
+  const auto why = uncopied_.find(end.where.topic);
+  return why != uncopied_.end() && (why->second == Uncopied::kPromoted || end.offset == 0);
 }
 
-bool CopyTable::IsCopied(const std::string& topic) const {
+bool CopyTable::IsCopied(const SourcePlace& place) const {
   const std::lock_guard lock(mutex_);
-  return slots_.contains({topic, 0});
+  const auto slot = slots_.find(place.where);
+  return slot != slots_.end() && slot->second.topic.source_id == place.topic_id;
+}
+
+std::optional<std::string> CopyTable::AnyHidden() const {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [topic, why] : uncopied_) {
+    if (why == Uncopied::kHidden) return topic;
+  }
+  return std::nullopt;
+}
+
+void CopyTable::OnOffsetsCopied(const std::map<TopicPartition, int64_t>& ends, int64_t read_us) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [where, end] : ends) {
+    const auto slot = slots_.find(where);
+    if (slot != slots_.end() && slot->second.progress.end_offset >= end)
+      slot->second.offsets_us = read_us;
+  }
 }
 
 }  // namespace jangada::client::mirror

@@ -8,7 +8,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,8 +30,12 @@ struct PartitionNews {
   TopicPartition where;
   std::string mirror_id;
   CopyProgress progress;
-  int64_t idle_us = 0;  // since its last import, or since it was added
+  int64_t idle_us = 0;                // since its last import, or since it was added
+  std::optional<int64_t> offsets_us;  // see OnOffsetsCopied
 };
+
+/// Why a topic is not copied.
+enum class Uncopied : uint8_t { kPromoted, kRefused, kHidden };
 
 class CopyTable {
  public:
@@ -41,10 +45,10 @@ class CopyTable {
   /// `from`: see PartitionCopy.
   explicit CopyTable(std::map<TopicPartition, int64_t> from) : from_(std::move(from)) {}
 
-  /// From now on exactly `topics` are copied. `left_out`: nobody is to wait for these.
+  /// From now on exactly `topics` are copied.
   void Update(const SourceCluster& cluster, const std::map<std::string, FollowedTopic>& topics,
               const std::map<std::string, std::vector<std::string>>& nodes,
-              std::set<std::string> left_out);
+              std::map<std::string, Uncopied> uncopied);
   std::map<int32_t, HostPort> brokers() const;
 
   std::vector<TakenPartition> Take(int32_t broker, int lane);
@@ -55,16 +59,19 @@ class CopyTable {
   bool TakeWishForLeaders() { return wants_leaders_.exchange(false); }
 
   std::vector<PartitionNews> News() const;
-  /// Whether the copy has reached that offset of that source topic, or its topic is left out.
+  /// Whether nothing below that offset of that source topic is still to be copied.
   bool HasReached(const SourcePlace& end) const;
-  bool IsCopied(const std::string& topic) const;
+  bool IsCopied(const SourcePlace& place) const;
+  /// A mirrored topic that the source's ACLs hide, so that its ends are not known.
+  std::optional<std::string> AnyHidden() const;
+  /// The groups have the offsets in these partitions that they had at the source at `read_us`.
+  void OnOffsetsCopied(const std::map<TopicPartition, int64_t>& ends, int64_t read_us);
 
  private:
   struct Slot {
     TakenPartition partition;  // its `copy` belongs to a lane while `is_taken`
-    Uuid source_id;
-    std::string mirror_id;
-    bool is_compacted = false;
+    FollowedTopic topic;
+    std::optional<int64_t> offsets_us;
     int lane = 0;
     bool is_taken = false;
     SourceLeader compared_at = {};
@@ -78,7 +85,7 @@ class CopyTable {
   mutable std::mutex mutex_;
   std::map<TopicPartition, Slot> slots_;
   std::map<int32_t, HostPort> brokers_;
-  std::set<std::string> left_out_;
+  std::map<std::string, Uncopied> uncopied_;
 };
 
 }  // namespace jangada::client::mirror

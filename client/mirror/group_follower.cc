@@ -1,89 +1,136 @@
 #include "client/mirror/group_follower.h"
 
 #include <algorithm>
+#include <iterator>
+#include <limits>
 
 namespace jangada::client::mirror {
 namespace {
 
 constexpr int64_t kFollowGroupsEveryUs = 5'000'000;
 constexpr int64_t kLookAtEndsEveryUs = 100'000;
+constexpr int64_t kReadEndsAgainUs = 2'000'000;
 /// Half of the shortest groups.offsets_retention_minutes.
 constexpr int64_t kRenewEveryUs = 30'000'000;
-constexpr int64_t kLongWaitForEndsUs = 60'000'000;
+constexpr int64_t kOffsetsBehindUs = 60'000'000;
+/// No copy reaches it, so the round waits until the source has answered for the partition.
+constexpr int64_t kUnknownEnd = std::numeric_limits<int64_t>::max();
 
 }  // namespace
 
 void GroupFollower::Run() {
   do {
-    const Status followed = FollowOnce();
-    if (parts_.stop.requested()) return;
-    notices_.Say("groups", followed.ok()
-                               ? ""
-                               : "the offsets of groups are behind: " + followed.error().message);
+    if (const Status followed = FollowOnce(); !followed.ok()) NoteDelay({followed.error().message});
   } while (parts_.stop.Pause(kFollowGroupsEveryUs));
 }
 
 Status GroupFollower::FollowOnce() {
-  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(topics_));
+  const int64_t read_us = SteadyUs();
+  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(parts_.topics));
   // What an open transaction may yet commit is not shown, and an older offset is safe.
-  SourceGroups read = ReadGroups(source_, cluster, groups_, /*stable=*/false);
-  Status outcome = read.unread.empty() ? Status() : read.unread.front();
-  if (read.groups.empty()) return outcome;
-  TRY_ASSIGN(const std::vector<SourcePlace> ends, ReadEnds());
-  if (!AwaitEnds(ends)) return {};
-  if (outcome.ok()) {
-    std::erase_if(followed_, [&read](const auto& one) {
-      return !std::ranges::binary_search(read.groups, one.first, {}, &SourceGroup::name);
-    });
+  SourceGroups read =
+      ReadGroupsOfBoth(source_, parts_.target, cluster, parts_.groups, /*stable=*/false);
+  TRY_ASSIGN(const std::vector<SourcePlace> reached, AwaitEnds());
+  if (const std::optional<std::string> hidden = parts_.table.AnyHidden()) {
+    NoteDelay({.reason = "the source's ACLs hide " + *hidden, .topic = *hidden});
+    return {};
   }
-  for (SourceGroup& group : read.groups) {
-    if (parts_.stop.requested()) break;
-    const Status written = Write(group, followed_[group.name]);
-    if (written.ok() || written.error().code == ErrorCode::kFailedPrecondition)
-      continue;  // it has moved
-    outcome = Error{written.error().code, "group '" + group.name + "': " + written.error().message};
+  // The offsets that were read mean nothing in a topic that was created or deleted since.
+  Ends ends;
+  for (const SourcePlace& end : reached) {
+    if (cluster.Has(end.where.topic, end.topic_id) && parts_.table.IsCopied(end))
+      ends[end.where] = end.offset;
   }
-  return outcome;
+  Write(std::move(read), ends, read_us);
+  return {};
 }
 
 /// The topics are listed again, since a group may have written to a new one.
-Result<std::vector<SourcePlace>> GroupFollower::ReadEnds() {
-  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(topics_));
-  std::vector<SourcePlace> places = PlacesOf(cluster);
-  const std::vector<Result<int64_t>> ends = source_.ListOffsets(places, Bound::kEnd);
-  for (size_t i = 0; i < places.size(); ++i) {
-    if (ends[i].ok()) places[i].offset = *ends[i];
-    if (ends[i].ok() || !parts_.table.IsCopied(places[i].where.topic)) continue;
-    return Error{ends[i].error().code, NameOf(places[i].where) + ": " + ends[i].error().message};
-  }
-  return places;
+Result<std::vector<SourcePlace>> GroupFollower::AwaitEnds() {
+  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(parts_.topics));
+  std::vector<SourcePlace> ends = PlacesOf(cluster);
+  for (SourcePlace& end : ends) end.offset = kUnknownEnd;
+  TRY(UpdateEnds(cluster, ends));
+  int64_t read_at_us = SteadyUs() + kReadEndsAgainUs;
+  do {
+    const auto awaited = std::ranges::find_if_not(
+        ends, [this](const SourcePlace& end) { return parts_.table.HasReached(end); });
+    if (awaited == ends.end()) return ends;
+    if (SteadyUs() < read_at_us) continue;
+    NoteDelay({.reason = "they wait until " + NameOf(awaited->where) + " is copied",
+               .topic = awaited->where.topic});
+    const Result<SourceCluster> now = source_.Describe(parts_.topics);
+    if (now.ok()) TRY(UpdateEnds(*now, ends));
+    read_at_us = SteadyUs() + kReadEndsAgainUs;
+  } while (parts_.stop.Pause(kLookAtEndsEveryUs));
+  return Error{ErrorCode::kShuttingDown, "stopped"};
 }
 
-bool GroupFollower::AwaitEnds(const std::vector<SourcePlace>& ends) {
-  const int64_t began_us = SteadyUs();
-  bool has_told = false;
-  for (const SourcePlace& end : ends) {
-    while (!parts_.table.HasReached(end)) {
-      if (!parts_.stop.Pause(kLookAtEndsEveryUs)) return false;
-      if (SteadyUs() - began_us < kLongWaitForEndsUs || std::exchange(has_told, true)) continue;
-      notices_.Say("groups", "the offsets of groups wait until all partitions have caught up; " +
-                                 NameOf(end.where) + " has not");
+Status GroupFollower::UpdateEnds(const SourceCluster& now, std::vector<SourcePlace>& ends) {
+  std::erase_if(ends, [&now](const SourcePlace& end) {
+    return !now.Has(end.where.topic, end.topic_id) ||
+           end.where.partition >= std::ssize(now.topics.at(end.where.topic).partitions);
+  });
+  for (SourcePlace& end : ends)
+    end.leader =
+        now.topics.at(end.where.topic).partitions[static_cast<size_t>(end.where.partition)];
+  const std::vector<Result<int64_t>> listed = source_.ListOffsets(ends, Bound::kEnd);
+  for (size_t i = 0; i < ends.size(); ++i) {
+    if (!listed[i].ok()) continue;
+    if (ends[i].offset == kUnknownEnd) ends[i].offset = *listed[i];
+    if (*listed[i] < ends[i].offset) return Error{ErrorCode::kUnavailable, "the source went back"};
+  }
+  return {};
+}
+
+void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us) {
+  const bool renews = SteadyUs() >= renew_at_us_;
+  if (renews) renew_at_us_ = SteadyUs() + kRenewEveryUs;
+  std::vector<UnreadGroup> failures = std::move(read.unread);
+  if (std::ranges::none_of(failures, [](const auto& one) { return IsPassing(one.error.code); })) {
+    std::erase_if(copies_, [&read](const auto& one) {
+      return !std::ranges::binary_search(read.groups, one.first, {}, &SourceGroup::name);
+    });
+  }
+  std::vector<Omission> omissions;
+  for (const SourceGroup& group : read.groups) {
+    if (parts_.stop.requested()) return;
+    using enum GroupCopy::Round;
+    auto copied =
+        copies_[group.name].Copy(parts_.target, group, ends, renews ? kRenewing : kOrdinary);
+    if (copied.ok()) std::ranges::move(*copied, std::back_inserter(omissions));
+    if (!copied.ok()) failures.push_back({group.name, copied.error()});
+  }
+  // A group that fails for good is named, and does not keep the age of the others from being told.
+  Delay delay;
+  for (const auto& [name, error] : failures) {
+    if (name.empty() || IsPassing(error.code) || error.code == ErrorCode::kUnknownTopic) {
+      delay = {.reason = error.message, .group = name};
+    } else {
+      omissions.push_back({name, error.message});
     }
   }
-  return true;
+  if (delay.reason.empty()) parts_.table.OnOffsetsCopied(ends, read_us);
+  const std::lock_guard lock(mutex_);
+  if (delay.reason.empty()) copied_us_ = read_us;
+  delay_ = std::move(delay);
+  omissions_ = std::move(omissions);
 }
 
-Status GroupFollower::Write(SourceGroup& group, Followed& followed) const {
-  std::erase_if(group.positions,
-                [this](const auto& one) { return !parts_.table.IsCopied(one.first.topic); });
-  const bool is_due = SteadyUs() >= followed.renew_at_us;
-  if (group.positions.empty() || (!is_due && !followed.writer.HasNews(group.positions))) return {};
-  TRY_ASSIGN(const Positions here, parts_.target.PositionsOf(group));
-  const Positions planned = followed.writer.Plan(group.positions, here, is_due && !group.is_queue);
-  if (!planned.empty()) TRY(parts_.target.SetPositions(group, planned));
-  followed.writer.OnWritten(group.positions, planned);
-  followed.renew_at_us = SteadyUs() + kRenewEveryUs;
-  return {};
+void GroupFollower::NoteDelay(Delay delay) {
+  const std::lock_guard lock(mutex_);
+  delay_ = std::move(delay);
+}
+
+void GroupFollower::AddOmissions(Omissions& omissions) const {
+  const std::lock_guard lock(mutex_);
+  if (SteadyUs() - copied_us_ > kOffsetsBehindUs) {
+    const std::string text = "the offsets of groups are more than a minute behind" +
+                             (delay_.reason.empty() ? "" : ": " + delay_.reason);
+    delay_.topic.empty() ? omissions.groups.push_back({delay_.group, text})
+                         : omissions.topics.push_back({delay_.topic, text});
+  }
+  std::ranges::copy(omissions_, std::back_inserter(omissions.groups));
 }
 
 }  // namespace jangada::client::mirror

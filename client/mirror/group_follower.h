@@ -5,42 +5,53 @@
 
 #include <cstdint>
 #include <map>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "client/mirror/copy_lane.h"
-#include "client/mirror/notices.h"
-#include "client/mirror/position_writer.h"
+#include "client/mirror/group_copy.h"
 
 namespace jangada::client::mirror {
 
 class GroupFollower {
  public:
-  /// `notices` outlives it.
-  GroupFollower(const MirrorParts& parts, NamePattern topics, NamePattern groups, Notices* notices)
-      : parts_(parts), topics_(std::move(topics)), groups_(std::move(groups)), notices_(*notices) {}
+  explicit GroupFollower(const MirrorParts& parts) : parts_(parts) {}
+
+  /// Adds the groups that do not follow the source. Any thread.
+  void AddOmissions(Omissions& omissions) const;
 
  private:
-  struct Followed {
-    PositionWriter writer;
-    int64_t renew_at_us = 0;
+  /// Why the present round has not ended, or why the last one has failed.
+  struct Delay {
+    std::string reason;
+    std::string topic = {};  // that the reason names
+    std::string group = {};
   };
 
   void Run();
   Status FollowOnce();
-  Result<std::vector<SourcePlace>> ReadEnds();
-  /// False: a stop was requested.
-  bool AwaitEnds(const std::vector<SourcePlace>& ends);
-  Status Write(SourceGroup& group, Followed& followed) const;
+  /// Reads the source's ends, and returns them once the copies have reached them.
+  Result<std::vector<SourcePlace>> AwaitEnds();
+  /// Fills in the ends that are not known, and removes those of deleted topics. It fails if a
+  /// partition has lost records, because the copy might then never reach its end.
+  Status UpdateEnds(const SourceCluster& now, std::vector<SourcePlace>& ends);
+  /// `read_us`: when the reading of the groups began.
+  void Write(SourceGroups read, const Ends& ends, int64_t read_us);
+  void NoteDelay(Delay delay);
 
   const MirrorParts parts_;
-  const NamePattern topics_;
-  const NamePattern groups_;
-  Notices& notices_;
   Source source_{parts_.source, parts_.stop.requested()};
-  std::map<std::string, Followed> followed_;
+  std::map<std::string, GroupCopy> copies_;
+  int64_t renew_at_us_ = 0;
+
+  mutable std::mutex mutex_;
+  int64_t copied_us_ = SteadyUs();  // the `read_us` of the last whole round, or the start
+  Delay delay_;
+  std::vector<Omission> omissions_;
+
   std::jthread thread_{[this] { Run(); }};  // last; it ends once a stop is requested
 };
 

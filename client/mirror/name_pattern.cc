@@ -24,7 +24,14 @@ Result<NamePattern> NamePattern::Make(const std::string& list, const std::string
                  "); write names with commas between them, or '.*' for all");
 }
 
+NamePattern NamePattern::Without(const NamePattern& excluded) const {
+  NamePattern narrower(expression_);
+  narrower.excluded_ = std::make_shared<const NamePattern>(excluded);
+  return narrower;
+}
+
 bool NamePattern::Matches(std::string_view name) const {
+  if (excluded_ != nullptr && excluded_->Matches(name)) return false;
   return RE2::FullMatch(re2::StringPiece(name.data(), name.size()), *expression_);
 }
 

@@ -20,6 +20,9 @@ class NamePattern {
   /// names `option`.
   static Result<NamePattern> Make(const std::string& list, const std::string& option);
 
+  /// The names that match this pattern and not `excluded`.
+  NamePattern Without(const NamePattern& excluded) const;
+
   /// Whether one of them matches the whole name.
   bool Matches(std::string_view name) const;
 
@@ -28,6 +31,7 @@ class NamePattern {
       : expression_(std::move(expression)) {}
 
   std::shared_ptr<const re2::RE2> expression_;
+  std::shared_ptr<const NamePattern> excluded_;
 };
 
 }  // namespace jangada::client::mirror

@@ -8,6 +8,22 @@
 
 namespace jangada::client::mirror {
 
+void PartitionCopy::Update(const FollowedTopic& topic, std::optional<int64_t> offsets_us) {
+  topic_ = topic;
+  if (std::exchange(offsets_us_, offsets_us) != offsets_us) report_at_us_ = 0;
+}
+
+/// A source that comes back empty from a restore or a recovery looks like one that was trimmed to
+/// its end, also after it has taken new records. Retention explains that only for expired records.
+/// Kafka Streams empties its repartition topics all the time, and gives them no retention.
+bool PartitionCopy::MayHaveLostRecords(const Ends& ends) const {
+  if (!ends.last_record || ends.last_record->offset >= ends.source_start) return false;
+  const int64_t timestamp_ms = ends.last_record->timestamp_ms;
+  const bool has_expired = topic_.retention_ms >= 0 && timestamp_ms >= 0 &&
+                           ends.date_ms - timestamp_ms > topic_.retention_ms;
+  return !has_expired && !where_.topic.ends_with("-repartition");
+}
+
 void PartitionCopy::Resume(const Ends& ends) {
   start_ = ends.copy.start_offset();
   end_ = ends.copy.end_offset();
@@ -22,6 +38,8 @@ void PartitionCopy::Resume(const Ends& ends) {
     return;
   }
   progress_.start_offset = std::max(ends.source_start, from_);
+  progress_.kept_end = std::max(
+      {progress_.kept_end, ends.copy.kept_end(), MayHaveLostRecords(ends) ? ends.source_start : 0});
   const int64_t compared_from =
       ends.last_record ? ends.last_record->offset : ends.copy.records_end_offset();
   position_ = std::max({compared_from, start_, progress_.start_offset});
@@ -84,7 +102,12 @@ std::optional<ImportPart> PartitionCopy::OnFetched(const CommittedPiece& piece, 
   const bool moves_end = has_read || position_ >= piece.high_watermark;
   part.set_expected_end(end_);
   part.set_end_offset(moves_end ? piece.next_offset : end_);
-  part.set_start_offset(std::min(progress_.start_offset, part.end_offset()));
+  // A later trim of the source would have deleted the kept records too.
+  if (piece.start_offset > progress_.kept_end || std::max(start_, from_) >= progress_.kept_end)
+    progress_.kept_end = 0;
+  part.set_kept_end(progress_.kept_end);
+  part.set_start_offset(
+      std::min(progress_.kept_end > 0 ? from_ : progress_.start_offset, part.end_offset()));
   if (part.end_offset() == end_ && part.start_offset() <= start_ && now_us < report_at_us_)
     return std::nullopt;
   AddReport(piece, asked_us, now_us, part);
@@ -97,6 +120,7 @@ void PartitionCopy::AddReport(const CommittedPiece& piece, int64_t asked_us, int
   v1::ImportRequest::Report& report = *part.mutable_report();
   report.set_source_end_offset(piece.high_watermark);
   report.set_has_gaps(piece.has_gaps);
+  if (offsets_us_) report.set_offsets_ago_ms((now_us - *offsets_us_) / 1000);
   if (!goal_ || part.end_offset() >= piece.high_watermark)
     goal_ = SourceEnd{piece.high_watermark, asked_us};
   if (part.end_offset() < goal_->offset) return;
@@ -110,8 +134,9 @@ void PartitionCopy::OnImported(const v1::ImportResponse::Partition& answer, int6
                 now_us);
   }
   const v1::MirrorPartition& state = answer.state();
-  if (end_ > 0 && state.start_offset() > end_)
-    progress_.missed_offsets += state.start_offset() - end_;
+  const int64_t source_start =
+      std::max(state.start_offset(), std::min(progress_.kept_end, sent_end_));
+  if (end_ > 0 && source_start > end_) progress_.missed_offsets += source_start - end_;
   start_ = state.start_offset();
   // Another process may have appended behind this import, and its records were not compared.
   end_ = std::clamp(state.end_offset(), end_, std::max(end_, sent_end_));

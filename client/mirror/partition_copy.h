@@ -1,6 +1,7 @@
 // PartitionCopy: decides what is fetched and imported next for one partition. At its start and
 // after every failure it takes the copy's end from the target, and compares the copy's last record
-// with the source before it goes on. A source that has diverged stops it for good. Pure: time and
+// with the source before it goes on. A source that has diverged stops it for good, and one that
+// may have lost its records does not trim it. Pure: time and
 // answers come as arguments.
 #pragma once
 
@@ -20,6 +21,7 @@ struct FollowedTopic {
   std::string mirror_id;
   Uuid source_id = {};
   bool is_compacted = false;
+  int64_t retention_ms = -1;
 };
 
 /// What others may know of a partition.
@@ -28,6 +30,7 @@ struct CopyProgress {
   int64_t end_offset = -1;   // the copy has all below it, and was compared; -1: not known yet
   int64_t source_end = -1;
   int64_t missed_offsets = 0;  // that the source deleted before they were copied
+  int64_t kept_end = 0;        // see MirrorPartition in mirror.proto
   bool needs_verify = false;
   std::string stop_reason = {};
   std::string failure = {};  // the last one; empty: an import has succeeded since
@@ -43,7 +46,8 @@ class PartitionCopy {
 
   const TopicPartition& where() const { return where_; }
   const FollowedTopic& topic() const { return topic_; }
-  void SetCompacted(bool is_compacted) { topic_.is_compacted = is_compacted; }
+  /// `offsets_us`: the date of the groups' offsets here, which it reports with the next import.
+  void Update(const FollowedTopic& topic, std::optional<int64_t> offsets_us);
   const CopyProgress& progress() const { return progress_; }
 
   bool IsDue(int64_t now_us) const {
@@ -58,6 +62,7 @@ class PartitionCopy {
     std::optional<Record> last_record;  // at `copy.records_end_offset` - 1, if it is still there
     int64_t source_start = 0;
     int64_t source_end = 0;  // read after `copy`, since another process may be copying too
+    int64_t date_ms = 0;
   };
   void Resume(const Ends& ends);
   /// Returns the import that the fetch from position() calls for. `asked_us`: when it was sent.
@@ -78,6 +83,7 @@ class PartitionCopy {
     int64_t seen_us = 0;
   };
 
+  bool MayHaveLostRecords(const Ends& ends) const;
   /// For a batch that begins below the copy's end.
   Status Compare(const Bytes& batch);
   void Diverge(int64_t offset, const std::string& how);
@@ -95,6 +101,7 @@ class PartitionCopy {
   int64_t sent_end_ = 0;                 // of the last import
   std::optional<LastRecord> unmatched_;  // the copy's last record, until the source has shown it
   std::optional<SourceEnd> goal_;        // once the copy reaches it, it is complete as of then
+  std::optional<int64_t> offsets_us_;
   int64_t report_at_us_ = 0;
   int64_t retry_at_us_ = 0;
   Backoff backoff_{50'000, 2'000'000};

@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "client/mirror/group_copy.h"
+
 namespace jangada::client::mirror {
 namespace {
 
@@ -12,7 +14,7 @@ bool CheckTopic(const CutOverView& view, const MirroredTopic& mirror,
   if (!HasSource(mirror, view.cluster)) {
     obstacles.push_back({name + (view.cluster.topics.contains(name)
                                      ? " is no mirror of the source's topic of that name"
-                                     : " is missing at the source"),
+                                     : " is missing at the source, or its ACLs hide it"),
                          false});
     return false;
   }
@@ -72,7 +74,7 @@ Result<CutOverView> LookAtCutOver(Source& source, const Target& target, const Na
     if (!mirror.is_mirror() && HasSource(mirror, view.cluster))
       view.cluster.topics.erase(mirror.name());
   }
-  view.groups = ReadGroups(source, view.cluster, groups, /*stable=*/true);
+  view.groups = ReadGroupsOfBoth(source, target, view.cluster, groups, /*stable=*/true);
   TRY_ASSIGN(view.stable_ends, ReadBounds(source, view.cluster, Bound::kStableEnd));
   TRY_ASSIGN(view.ends, ReadBounds(source, view.cluster, Bound::kEnd));
   return view;
@@ -100,7 +102,7 @@ std::vector<Obstacle> ObstaclesOf(const CutOverView& view) {
     if (group.has_members)
       obstacles.push_back({"group '" + group.name + "' still has members at the source"});
   }
-  for (const Error& unread : view.groups.unread) {
+  for (const auto& [group, unread] : view.groups.unread) {
     const bool is_denied = unread.code == ErrorCode::kPermissionDenied;
     obstacles.push_back(
         {unread.message + (is_denied ? "; allow Describe, or leave it out of --groups" : ""),

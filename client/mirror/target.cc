@@ -4,11 +4,14 @@
 #include <set>
 #include <utility>
 
+#include "base/utf8.h"
 #include "client/admin/queues.h"
 #include "client/routing/ask.h"
 #include "jangada/v1/admin.pb.h"
 #include "jangada/v1/group.pb.h"
 #include "jangada/v1/log.pb.h"
+#include "server/cluster/queue_config.h"
+#include "server/diagnosis/mirror_processes.h"
 
 namespace jangada::client::mirror {
 namespace {
@@ -30,9 +33,28 @@ Status SetQueuePositions(const QueueCalls& queues, const std::string& queue,
     reset.mutable_places()->set_topic(where.topic);
     reset.mutable_places()->add_partitions(where.partition);
     reset.mutable_start()->set_offset(position.offset);
-    TRY(queues.Reset(reset));
+    TRY_ASSIGN(const v1::ResetQueueResponse response, queues.Reset(reset));
+    for (const v1::QueueOutcome& outcome : response.partitions()) {
+      if (outcome.has_error()) return FailureOf(outcome.error()).error;
+    }
   }
   return {};
+}
+
+void WriteOmissions(std::vector<Omission> omissions, const std::string& of_what,
+                    google::protobuf::RepeatedPtrField<v1::MirrorProcess::Omission>* out) {
+  std::ranges::stable_partition(omissions, &Omission::is_fault);
+  if (const int64_t more = std::ssize(omissions) - diagnosis::kMostOmissions; more > 0) {
+    omissions.resize(diagnosis::kMostOmissions);
+    omissions.back().text +=
+        "; the mirror's log names " + std::to_string(more) + " more " + of_what;
+  }
+  for (const Omission& omission : omissions) {
+    v1::MirrorProcess::Omission& written = *out->Add();
+    written.set_name(ToUtf8(omission.name));
+    written.set_text(ToUtf8(omission.text));
+    written.set_is_fault(omission.is_fault);
+  }
 }
 
 }  // namespace
@@ -94,6 +116,16 @@ std::vector<ImportAnswer> Target::Import(const std::string& node,
   return answers;
 }
 
+Status Target::Report(uint64_t process, Omissions omissions) const {
+  v1::ReportProcessRequest request;
+  v1::MirrorProcess& report = *request.mutable_process();
+  report.set_id(process);
+  WriteOmissions(std::move(omissions.topics), "topics", report.mutable_topics());
+  WriteOmissions(std::move(omissions.groups), "groups", report.mutable_groups());
+  return Ask<v1::ReportProcessResponse>(client.core(), CallKind::kQuick, timeout_ms, request)
+      .status();
+}
+
 Result<v1::DescribeMirrorsResponse> Target::Describe(const NamePattern& names,
                                                      bool with_partitions) const {
   v1::DescribeMirrorsRequest request;
@@ -106,6 +138,12 @@ Result<v1::DescribeMirrorsResponse> Target::Describe(const NamePattern& names,
   }
   for (v1::MirrorPartition& partition : *all.mutable_partitions()) {
     if (names.Matches(partition.topic())) *matching.add_partitions() = std::move(partition);
+  }
+  for (v1::MirrorProcess& process : *all.mutable_processes()) {
+    auto& topics = *process.mutable_topics();
+    const auto is_other = [&names](const auto& one) { return !names.Matches(one.name()); };
+    topics.erase(std::remove_if(topics.begin(), topics.end(), is_other), topics.end());
+    *matching.add_processes() = std::move(process);
   }
   return matching;
 }
@@ -183,8 +221,11 @@ Result<Positions> Target::PositionsOf(const SourceGroup& group) const {
     if (!queue.ok()) return queue.error();
     if (!queue->silent_partitions().empty())
       return Error{ErrorCode::kUnavailable, "a partition has no leader"};
-    for (const auto& one : queue->partitions())
-      positions[{one.topic(), one.partition()}] = {one.start_offset()};
+    for (const auto& one : queue->partitions()) {
+      positions[{one.topic(), one.partition()}] = {
+          .offset = one.start_offset(),
+          .is_mirrored = one.accepted_total() + one.dead_total() == 0};
+    }
     return positions;
   }
   v1::FetchOffsetsRequest request;
@@ -217,6 +258,18 @@ Status Target::SetPositions(const SourceGroup& group, const Positions& positions
     if (!response.failed().empty()) return FailureOf(response.failed(0).error()).error;
   }
   return {};
+}
+
+Status Target::SetStartRule(const std::string& queue, const std::string& rule) const {
+  const QueueCalls queues{client, timeout_ms};
+  TRY_ASSIGN(const v1::DescribeQueueResponse described, queues.Describe(queue));
+  for (const auto& setting : described.settings()) {
+    if (setting.name() == server::kQueueStartKey && setting.value() == rule) return {};
+  }
+  v1::AlterQueueRequest request;
+  request.set_queue(queue);
+  (*request.mutable_set())[server::kQueueStartKey] = rule;
+  return queues.Alter(request);
 }
 
 }  // namespace jangada::client::mirror

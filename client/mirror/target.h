@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/mirror/omission.h"
 #include "client/mirror/source/committed.h"
 #include "client/mirror/source/groups.h"
 #include "jangada/client.h"
@@ -33,7 +34,10 @@ struct Target {
   /// One answer for each partition. It is sent to `node`, or to any node if that is empty or cannot
   /// be reached.
   std::vector<ImportAnswer> Import(const std::string& node, const v1::ImportRequest& request) const;
-  /// The topics that are or were mirrors and match `names`.
+  /// As many as a report may name, the faults first.
+  Status Report(uint64_t process, Omissions omissions) const;
+  /// The topics that are or were mirrors and match `names`, and what the processes leave out of
+  /// them.
   Result<v1::DescribeMirrorsResponse> Describe(const NamePattern& names,
                                                bool with_partitions) const;
   Status Promote(const std::string& topic) const;
@@ -50,6 +54,8 @@ struct Target {
   Result<Positions> PositionsOf(const SourceGroup& group) const;
   /// kFailedPrecondition: it has members here.
   Status SetPositions(const SourceGroup& group, const Positions& positions) const;
+  /// REQUIRES: the queue exists.
+  Status SetStartRule(const std::string& queue, const std::string& rule) const;
 
   Client& client;
   int64_t timeout_ms = 0;  // of each call

@@ -1,8 +1,11 @@
 #include "client/mirror/topic_follower.h"
 
-#include <vector>
+#include <algorithm>
+#include <utility>
 
 #include "base/utf8.h"
+#include "client/mirror/group_copy.h"
+#include "server/cluster/topic_config.h"
 
 namespace jangada::client::mirror {
 namespace {
@@ -15,40 +18,58 @@ constexpr int64_t kLongestFollowingUs = 5'000'000;
 constexpr int64_t kLastingFailureUs = 30'000'000;
 constexpr int kMostReportsAtOnce = 2'000;
 
-bool IsPassing(ErrorCode code) {
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kTimeout ||
-         code == ErrorCode::kShuttingDown || code == ErrorCode::kNotLeader ||
-         code == ErrorCode::kThrottled;
-}
-
-bool IsCompacted(const Settings& settings) {
-  const auto policy = settings.find("cleanup.policy");
-  return policy != settings.end() && policy->second.find("compact") != std::string::npos;
+FollowedTopic FollowedTopicOf(std::string mirror_id, const SourceTopic& source,
+                              const Settings& settings) {
+  const auto config = server::ParseTopicConfig(server::ValidOverrides(settings));
+  return {.mirror_id = std::move(mirror_id),
+          .source_id = source.id,
+          .is_compacted = server::CleanupPolicyOf(settings).compacts,
+          .retention_ms = config.ok() ? config->retention_ms : -1};
 }
 
 }  // namespace
 
 Status TopicFollower::FollowTopics() {
   has_more_ = false;
-  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(topics_));
-  TRY_ASSIGN(const auto described, parts_.target.Describe(topics_, /*with_partitions=*/false));
+  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(parts_.topics));
+  TRY_ASSIGN(const auto described,
+             parts_.target.Describe(parts_.topics, /*with_partitions=*/false));
   mirrors_.clear();
   for (const MirroredTopic& mirror : described.topics()) mirrors_[mirror.name()] = mirror;
   std::vector<std::string> names;
   for (const auto& [name, topic] : cluster.topics) names.push_back(name);
   TRY_ASSIGN(const auto settings, source_.SettingsOf(names));
-  const int64_t began_us = SteadyUs();
-  if (began_us >= resend_at_us_) {
+  if (SteadyUs() >= resend_at_us_) {
     settings_.clear();
-    resend_at_us_ = began_us + kResendSettingsUs;
+    resend_at_us_ = SteadyUs() + kResendSettingsUs;
   }
-  NoteVanished(cluster);
+  TRY(NoteVanished(cluster));
+  // Before they get their source, so that a process that is killed in between does it again.
+  SourceCluster demoted{.id = cluster.id, .brokers = cluster.brokers, .topics = {}};
+  for (const auto& [name, mirror] : mirrors_) {
+    if (mirror.is_mirror() && mirror.source_cluster_id().empty() && cluster.topics.contains(name))
+      demoted.topics[name] = cluster.topics.at(name);
+  }
+  const Status handed_over = HandOverPositions(source_, parts_.target, demoted, parts_.groups);
+  std::ranges::rotate(names, std::ranges::upper_bound(names, last_tried_));
+  const int64_t until_us = SteadyUs() + kLongestFollowingUs;
   for (const std::string& name : names) {
-    has_more_ = SteadyUs() - began_us > kLongestFollowingUs;
+    has_more_ = SteadyUs() > until_us;
     if (has_more_ || parts_.stop.requested()) break;
+    last_tried_ = name;
+    const auto mirror = mirrors_.find(name);
     const Result<Settings>& its = settings.at(name);
-    const Status followed = its.ok() ? Follow(cluster, name, *its) : its.error();
-    if (!followed.ok()) Refuse(name, followed.error());
+    if (mirror != mirrors_.end() && !mirror->second.is_mirror() &&
+        HasSource(mirror->second, cluster)) {
+      Refuse(name, {ErrorCode::kAlreadyExists, "it was promoted"}, Uncopied::kPromoted);
+    } else if (!handed_over.ok() && demoted.topics.contains(name)) {
+      Refuse(name, handed_over.error());
+    } else if (const Status followed = its.ok() ? Follow(cluster, name, *its) : its.error();
+               !followed.ok()) {
+      Refuse(name, followed.error());
+    } else {
+      refusals_.erase(name);
+    }
   }
   return UpdateTable(cluster);
 }
@@ -59,9 +80,6 @@ Status TopicFollower::Follow(const SourceCluster& cluster, const std::string& na
   const auto mirror = mirrors_.find(name);
   const auto sent = settings_.find(name);
   const bool is_mirror = mirror != mirrors_.end() && mirror->second.is_mirror();
-  if (mirror != mirrors_.end() && !is_mirror && HasSource(mirror->second, cluster)) {
-    return Error{ErrorCode::kAlreadyExists, "it was promoted"};
-  }
   if (is_mirror && followed_.contains(name) &&
       followed_[name].mirror_id == mirror->second.topic_id() &&
       HasSource(mirror->second, cluster) &&
@@ -72,80 +90,112 @@ Status TopicFollower::Follow(const SourceCluster& cluster, const std::string& na
   v1::FollowRequest request = FollowRequestOf(cluster, name, settings);
   request.set_replication_factor(replicas_);
   TRY_ASSIGN(const v1::FollowResponse response, parts_.target.Follow(request));
-  followed_[name] = {response.topic_id(), source.id, IsCompacted(settings)};
+  followed_[name] = FollowedTopicOf(response.topic_id(), source, settings);
   settings_[name] = settings;
-  refusals_.erase(name);
+  refused_settings_[name] = {response.refused_configs().begin(), response.refused_configs().end()};
   notices_.Say("topic " + name, "mirroring " + name + " with " +
                                     std::to_string(source.partitions.size()) +
                                     (source.partitions.size() == 1 ? " partition" : " partitions"));
-  for (const auto& [key, why] : response.refused_configs()) {
-    notices_.Say(std::string("setting ").append(name).append(" ").append(key),
-                 std::string(name)
-                     .append(" does not get the setting ")
-                     .append(key)
-                     .append(": ")
-                     .append(why));
-  }
   return {};
 }
 
 /// A deletion is not copied.
-void TopicFollower::NoteVanished(const SourceCluster& cluster) {
+Status TopicFollower::NoteVanished(const SourceCluster& cluster) {
+  std::vector<std::string> vanished;
+  for (const auto& [name, mirror] : mirrors_) {
+    if (!cluster.topics.contains(name) && mirror.is_mirror() &&
+        mirror.source_cluster_id() == cluster.id)
+      vanished.push_back(name);
+  }
+  TRY_ASSIGN(const std::set<std::string> hidden, source_.Hidden(vanished));
   const auto is_gone = [&cluster](const auto& one) { return !cluster.topics.contains(one.first); };
   std::erase_if(refusals_, is_gone);
   std::erase_if(followed_, is_gone);
   std::erase_if(settings_, is_gone);
-  for (const auto& [name, mirror] : mirrors_) {
-    if (cluster.topics.contains(name) || !mirror.is_mirror() ||
-        mirror.source_cluster_id() != cluster.id)
-      continue;
-    Refuse(name, {ErrorCode::kNotFound,
-                  "the source no longer has the topic, or hides it; delete the copy, or promote it "
-                  "with --source-lost"});
+  std::erase_if(refused_settings_, is_gone);
+  for (const std::string& name : vanished) {
+    if (hidden.contains(name)) {
+      Refuse(name,
+             {ErrorCode::kPermissionDenied,
+              "the source's ACLs hide the topic; keep the copy, and allow the mirror's user Read "
+              "and DescribeConfigs there"},
+             Uncopied::kHidden);
+    } else {
+      Refuse(name, {ErrorCode::kNotFound,
+                    "the source no longer has the topic; delete the copy, or promote it with "
+                    "--source-lost"});
+    }
   }
+  return {};
 }
 
-void TopicFollower::Refuse(const std::string& topic, const Error& error) {
+/// While an error may pass, the partitions that the topic has here are still copied.
+void TopicFollower::Refuse(const std::string& topic, const Error& error, Uncopied why) {
+  const Refusal refusal{error, why, /*is_repeated=*/refusals_.contains(topic)};
+  refusals_.insert_or_assign(topic, refusal);
   if (IsPassing(error.code) && followed_.contains(topic)) return;
   followed_.erase(topic);
-  refusals_.insert_or_assign(topic, error);
+  refused_settings_.erase(topic);
   notices_.Say("topic " + topic, topic + " is not mirrored: " + error.message);
 }
 
+const MirroredTopic* TopicFollower::StoppedBy(const std::string& topic,
+                                              const Refusal& refusal) const {
+  const auto mirror = mirrors_.find(topic);
+  const bool is_stopped = mirror != mirrors_.end() && mirror->second.is_mirror() &&
+                          !mirror->second.source_cluster_id().empty() &&
+                          !IsPassing(refusal.error.code);
+  return is_stopped ? &mirror->second : nullptr;
+}
+
+std::vector<Omission> TopicFollower::ListOmissions() const {
+  std::vector<Omission> omissions;
+  for (const auto& [name, refusal] : refusals_) {
+    if (refusal.why == Uncopied::kPromoted || StoppedBy(name, refusal) != nullptr) continue;
+    const char* const what = followed_.contains(name) ? " does not get new partitions or settings: "
+                                                      : " is not mirrored: ";
+    omissions.push_back({name, name + what + refusal.error.message,
+                         refusal.is_repeated || !IsPassing(refusal.error.code)});
+  }
+  for (const auto& [name, settings] : refused_settings_) {
+    for (const auto& [key, why] : settings)
+      omissions.push_back({name, RefusedSetting(name, key, why), /*is_fault=*/false});
+  }
+  return omissions;
+}
+
 Status TopicFollower::FollowLeaders() {
-  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(topics_));
+  TRY_ASSIGN(const SourceCluster cluster, source_.Describe(parts_.topics));
   return UpdateTable(cluster);
 }
 
 Status TopicFollower::UpdateTable(const SourceCluster& cluster) {
   TRY_ASSIGN(const auto nodes, parts_.target.Leaders());
-  std::set<std::string> left_out;
-  for (const auto& [name, error] : refusals_) {
-    if (!IsPassing(error.code)) left_out.insert(name);
-  }
+  std::map<std::string, Uncopied> uncopied;
+  for (const auto& [name, refusal] : refusals_) uncopied[name] = refusal.why;
   // A topic that was created again keeps its name, and must not be read as the former one.
   std::erase_if(followed_, [&cluster](const auto& one) {
     const auto source = cluster.topics.find(one.first);
     return source != cluster.topics.end() && source->second.id != one.second.source_id;
   });
-  parts_.table.Update(cluster, followed_, nodes, std::move(left_out));
+  parts_.table.Update(cluster, followed_, nodes, std::move(uncopied));
   return {};
 }
 
 void TopicFollower::ReportStops(const Status& outcome) {
   std::vector<v1::ImportRequest> requests;
   const auto report = [&requests](const TopicPartition& where, const std::string& id,
-                                  const std::string& reason) {
+                                  const std::string& reason, std::optional<int64_t> offsets_us) {
     if (requests.empty() || requests.back().partitions_size() == kMostReportsAtOnce)
       requests.emplace_back();
     ImportPart& part = *requests.back().add_partitions() = ProbeOf(where, id);
     part.mutable_report()->set_stop_reason(ToUtf8(reason));
+    if (offsets_us) part.mutable_report()->set_offsets_ago_ms((SteadyUs() - *offsets_us) / 1000);
   };
-  for (const auto& [name, error] : refusals_) {
-    const auto mirror = mirrors_.find(name);
-    if (mirror == mirrors_.end() || !mirror->second.is_mirror() || IsPassing(error.code)) continue;
-    for (int32_t i = 0; i < mirror->second.partitions(); ++i)
-      report({name, i}, mirror->second.topic_id(), error.message);
+  for (const auto& [name, refusal] : refusals_) {
+    const MirroredTopic* const mirror = StoppedBy(name, refusal);
+    for (int32_t i = 0; mirror != nullptr && i < mirror->partitions(); ++i)
+      report({name, i}, mirror->topic_id(), refusal.error.message, std::nullopt);
   }
   for (const PartitionNews& news : parts_.table.News()) {
     std::string reason = news.progress.stop_reason;
@@ -156,7 +206,9 @@ void TopicFollower::ReportStops(const Status& outcome) {
     const std::string name = NameOf(news.where);
     notices_.Say(name,
                  reason.empty() ? "" : std::string(name).append(" has stopped: ").append(reason));
-    if (!reason.empty()) report(news.where, news.mirror_id, reason);
+    if (!reason.empty()) report(news.where, news.mirror_id, reason, news.offsets_us);
+    notices_.Say("kept " + name,
+                 news.progress.kept_end == 0 ? "" : KeptRecords(name, news.progress.kept_end));
     if (news.progress.missed_offsets > 0) {
       notices_.Say("missed " + name, name + ": the source deleted " +
                                          std::to_string(news.progress.missed_offsets) +

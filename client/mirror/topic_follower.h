@@ -5,9 +5,8 @@
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include "client/mirror/copy_lane.h"
 #include "client/mirror/notices.h"
@@ -16,9 +15,15 @@ namespace jangada::client::mirror {
 
 class TopicFollower {
  public:
+  struct Refusal {
+    Error error;
+    Uncopied why = Uncopied::kRefused;
+    bool is_repeated = false;
+  };
+
   /// `replicas`: of new topics; 0: the cluster's default. `notices` outlives it.
-  TopicFollower(const MirrorParts& parts, NamePattern topics, int32_t replicas, Notices* notices)
-      : parts_(parts), topics_(std::move(topics)), replicas_(replicas), notices_(*notices) {}
+  TopicFollower(const MirrorParts& parts, int32_t replicas, Notices* notices)
+      : parts_(parts), replicas_(replicas), notices_(*notices) {}
 
   /// A topic that cannot be mirrored is no error of this call: see refusals().
   Status FollowTopics();
@@ -26,20 +31,23 @@ class TopicFollower {
   Status FollowLeaders();
   /// `outcome`: of the last call of those two.
   void ReportStops(const Status& outcome);
+  /// The topics and settings that are not copied, as far as no stopped partition shows that.
+  std::vector<Omission> ListOmissions() const;
 
-  const std::map<std::string, Error>& refusals() const { return refusals_; }
+  const std::map<std::string, Refusal>& refusals() const { return refusals_; }
   /// The last FollowTopics had no time for all topics.
   bool has_more() const { return has_more_; }
   size_t followed() const { return followed_.size(); }
 
  private:
   Status Follow(const SourceCluster& cluster, const std::string& name, const Settings& settings);
-  void NoteVanished(const SourceCluster& cluster);
-  void Refuse(const std::string& topic, const Error& error);
+  Status NoteVanished(const SourceCluster& cluster);
+  void Refuse(const std::string& topic, const Error& error, Uncopied why = Uncopied::kRefused);
+  /// The mirror that the refusal stops; null if there is none, or the refusal may pass.
+  const MirroredTopic* StoppedBy(const std::string& topic, const Refusal& refusal) const;
   Status UpdateTable(const SourceCluster& cluster);
 
   const MirrorParts parts_;
-  const NamePattern topics_;
   const int32_t replicas_;
   Notices& notices_;
   Source source_{parts_.source, parts_.stop.requested()};
@@ -47,7 +55,9 @@ class TopicFollower {
   std::map<std::string, MirroredTopic> mirrors_;  // as the target has described them
   std::map<std::string, FollowedTopic> followed_;
   std::map<std::string, Settings> settings_;  // of the followed topics, as they were last sent
-  std::map<std::string, Error> refusals_;
+  std::map<std::string, Refusal> refusals_;
+  std::map<std::string, Settings> refused_settings_;  // by topic, with the reasons as values
+  std::string last_tried_;  // a round begins behind it, so that a slow refusal starves no topic
   int64_t resend_at_us_ = 0;
   bool has_more_ = false;
 };

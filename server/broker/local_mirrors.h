@@ -25,9 +25,11 @@ class LocalMirrors final : public MirrorBroker {
   void Import(ImportRequest request, Callback<Result<ImportResult>> done) override;
   void DescribeHere(Callback<std::vector<MirrorView>> done) override;
   void Change(MirrorChange change, Callback<Status> done) override;
+  MirrorProcesses& processes() override { return processes_; }
 
  private:
   const Context context_;
+  MirrorProcesses processes_;
 };
 
 }  // namespace jangada::server

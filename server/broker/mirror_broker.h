@@ -5,6 +5,7 @@
 
 #include "base/callback.h"
 #include "base/result.h"
+#include "server/cluster/mirror_processes.h"
 #include "server/partition/mirror/requests.h"
 
 namespace jangada::server {
@@ -19,6 +20,7 @@ class MirrorBroker {
   virtual void DescribeHere(Callback<std::vector<MirrorView>> done) = 0;
   /// At the controller's leader. A kFollow takes one step: see NextFollowStep.
   virtual void Change(MirrorChange change, Callback<Status> done) = 0;
+  virtual MirrorProcesses& processes() = 0;
 };
 
 }  // namespace jangada::server

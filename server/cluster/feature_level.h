@@ -39,6 +39,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 13: backup and tiering in a bucket
     {.peer_protocol = 1, .store_format = 5},  // 14: whole transactions in a restore; kept locks
     {.peer_protocol = 1, .store_format = 5},  // 15: mirrors
+    {.peer_protocol = 1, .store_format = 5},  // 16: a mirror keeps what its source has lost
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -111,6 +112,8 @@ inline constexpr uint32_t kLetterWriterFeatureLevel = 14;
 /// Mirrors: the controller's records of them, their commands and checkpoints in partitions, and the
 /// mark of imported batches.
 inline constexpr uint32_t kMirrorFeatureLevel = 15;
+/// A mirror's commands and checkpoints say which records it keeps though its source lacks them.
+inline constexpr uint32_t kKeptRecordsFeatureLevel = 16;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

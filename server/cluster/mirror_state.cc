@@ -14,6 +14,8 @@ void MirrorSum::Add(const MirrorView& view) {
   lag_ms = std::max(lag_ms, view.lag_ms);
   silent_ms = std::max(silent_ms, view.silent_ms);
   skipped_offsets += view.skipped_offsets;
+  kept_offsets += std::max<int64_t>(view.kept_end - view.start_offset, 0);
+  offsets_age_ms = std::max(offsets_age_ms, view.offsets_age_ms);
   if (view.lag_records < 0) ++unreported_partitions;
   if (view.needs_verify) ++unverified_partitions;
   if (view.silent_ms > kMirrorSilentMs) ++silent_partitions;

@@ -70,6 +70,9 @@ struct MirrorView {
   std::string stop_reason = {};
   int64_t skipped_offsets = 0;
   bool needs_verify = false;
+  int64_t kept_end = 0;
+  int64_t offsets_age_ms = -1;
+  int64_t complete_ago_ms = -1;
 };
 
 /// The mirroring process reports each partition every five seconds.
@@ -90,6 +93,8 @@ struct MirrorSum {
   int64_t skipped_offsets = 0;
   int32_t unverified_partitions = 0;
   int32_t unreported_partitions = 0;
+  int64_t kept_offsets = 0;
+  int64_t offsets_age_ms = -1;
 
   void Add(const MirrorView& view);
 };

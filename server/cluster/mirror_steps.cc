@@ -61,7 +61,7 @@ Result<FollowStep> NextFollowStep(const TopicInfo* topic, const MirrorChange& fo
     return Error{ErrorCode::kAlreadyExists,
                  name +
                      (state.generation > 0 ? " was promoted" : " exists here, and is no mirror") +
-                     "; leave it out of --topics, or delete it to have it copied"};
+                     "; leave it out with --exclude, or delete it to have it copied"};
   }
   if (!state.source.cluster_id.empty() && !IsSameSource(state.source, follow.source)) {
     return Error{ErrorCode::kFailedPrecondition,

@@ -1,11 +1,14 @@
 // The causes that concern mirrored topics: a partition that is stopped, a process that is silent,
-// records that were missed, and how far the copies are behind. Each kind has one line.
+// records that were missed or are kept, what is not copied, and how far the copies are behind. Each
+// kind has one line.
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "server/diagnosis/cause_list.h"
+#include "server/diagnosis/mirror_processes.h"
 
 namespace jangada::diagnosis {
 namespace {
@@ -42,18 +45,22 @@ struct Mirrors {
   }
 };
 
+/// A mirroring process has written it, and braces have a meaning in a Finding.
+std::string AsPlainText(std::string text) {
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c < ' ' || c > '~' || c == '{' || c == '}'; }, '?');
+  return text;
+}
+
 Finding StoppedMirrors(const Mirrors& stopped) {
   const Sum& first = *stopped.sums.front();
   const int64_t partitions = stopped.Total(&Sum::stopped_partitions);
   std::string what =
       "mirroring has stopped in " + first.topic() + "/" + std::to_string(first.stopped_partition());
   if (partitions > 1) what += " and " + Counted(partitions - 1, "more {partition|partitions}");
-  std::string reason = first.stop_reason();
-  std::ranges::replace_if(
-      reason, [](unsigned char c) { return c < ' ' || c > '~' || c == '{' || c == '}'; }, '?');
   return {.kind = "mirror_stopped",
           .what = what,
-          .impact = reason,
+          .impact = AsPlainText(first.stop_reason()),
           .partitions = static_cast<int32_t>(partitions),
           .next = "see: jangada mirror status"};
 }
@@ -87,7 +94,39 @@ Finding UnverifiedMirrors(const Mirrors& unverified) {
           .next = "compare them: jangada mirror verify"};
 }
 
+Finding KeepingMirrors(const Mirrors& keeping) {
+  return {.kind = "mirror_keeps_records",
+          .what = "the source no longer has up to " +
+                  Counted(keeping.Total(&Sum::kept_offsets), "{record|records}") + " of " +
+                  keeping.Topics() + ", and may have lost them",
+          .impact = "the copy keeps them until they expire, and may be the last one",
+          .next = "read what you need; to delete them now: jangada mirror trim --topics PATTERN"};
+}
+
+void AddOmissions(const std::vector<v1::MirrorProcess>& processes, CauseList& causes) {
+  std::vector<std::string> faults;
+  for (const v1::MirrorProcess& process : processes) {
+    for (const auto* omissions : {&process.topics(), &process.groups()}) {
+      for (const v1::MirrorProcess::Omission& one : *omissions) {
+        if (one.is_fault()) faults.push_back(one.text());
+      }
+    }
+  }
+  if (faults.empty()) return;
+  std::string impact = AsPlainText(faults.front());
+  if (faults.size() > 1) impact += " (and " + std::to_string(faults.size() - 1) + " more)";
+  causes.Add({.kind = "mirror_omits",
+              .what = "the mirror does not copy all that is selected",
+              .impact = impact,
+              .next = "see: jangada mirror status"});
+}
+
 Finding RunningMirrors(const Mirrors& running) {
+  const std::string offsets =
+      running.Total(&Sum::has_offsets_age_ms) < std::ssize(running.sums)
+          ? ""
+          : ", and the offsets of groups are " +
+                std::to_string(running.Greatest(&Sum::offsets_age_ms) / 1000) + " s old";
   const std::string lag =
       running.Total(&Sum::unreported_partitions) > 0
           ? " has not reported how far it is"
@@ -95,7 +134,7 @@ Finding RunningMirrors(const Mirrors& running) {
                 std::to_string(running.Greatest(&Sum::lag_ms) / 1000) + " s";
   return {.kind = "mirroring",
           .severity = v1::Cause::NOTICE,
-          .what = "the mirror of " + running.Topics() + lag + " behind its source",
+          .what = "the mirror of " + running.Topics() + lag + " behind its source" + offsets,
           .impact = "producers are refused there",
           .partitions = static_cast<int32_t>(running.Total(&Sum::partitions)),
           .next = "see: jangada mirror status"};
@@ -115,10 +154,12 @@ Finding DemotedMirrors(const Mirrors& demoted) {
 
 void FindMirrorCauses(const Assessment& all, CauseList& causes) {
   Mirrors mirrors;
+  std::vector<v1::MirrorProcess> processes;
   for (const auto& [id, node] : all.nodes) {
     if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
     mirrors.is_cut |= node.report->more_mirrors();
     for (const Sum& sum : node.report->mirrors()) mirrors.sums.push_back(&sum);
+    std::ranges::copy(node.report->mirror_processes(), std::back_inserter(processes));
   }
   const auto add = [&](Finding (*describe)(const Mirrors&), const auto& holds) {
     const Mirrors found = mirrors.Where(holds);
@@ -126,6 +167,8 @@ void FindMirrorCauses(const Assessment& all, CauseList& causes) {
   };
   add(StoppedMirrors, [](const Sum& sum) { return sum.stopped_partitions() > 0; });
   add(SilentMirrors, [](const Sum& sum) { return sum.silent_partitions() > 0; });
+  AddOmissions(LastReports(std::move(processes)), causes);
+  add(KeepingMirrors, [](const Sum& sum) { return sum.kept_offsets() > 0; });
   add(SkippingMirrors, [](const Sum& sum) { return sum.skipped_offsets() > 0; });
   add(UnverifiedMirrors, [](const Sum& sum) { return sum.unverified_partitions() > 0; });
   add(RunningMirrors, [](const Sum& sum) {

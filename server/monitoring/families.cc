@@ -459,7 +459,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddGroupFamilies(stats.replicas, out);
   AddTransactionFamilies(stats.replicas, stats.per_partition, out);
   AddQueueFamilies(stats.replicas.queues, stats.names_groups, out);
-  AddMirrorFamilies(stats.replicas.mirrors, stats.names_groups, out);
+  AddMirrorFamilies(stats.replicas.mirrors, stats.mirror_processes, stats.names_groups, out);
   AddCompactionFamilies(stats.replicas, stats.per_partition, out);
   AddBackupFamilies(stats.backup, out);
   AddKafka(stats.kafka, out);

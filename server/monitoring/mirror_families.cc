@@ -7,15 +7,17 @@
 
 namespace jangada::server {
 
-void AddMirrorFamilies(const std::vector<MirrorSum>& sums, bool names_topics,
+void AddMirrorFamilies(const std::vector<MirrorSum>& sums,
+                       const std::vector<MirrorProcess>& processes, bool names_topics,
                        std::vector<Family>& out) {
   const auto add = [&](const char* name, const char* help, const auto& value_of,
                        const auto& combine) {
     std::map<Labels, double> series;
     for (const MirrorSum& sum : sums) {
-      if (!sum.has_source) continue;
+      const auto own = static_cast<double>(std::invoke(value_of, sum));
+      if (!sum.has_source || own < 0) continue;  // negative: not known
       double& value = series[names_topics ? Labels{{"topic", sum.topic}} : Labels()];
-      value = combine(value, static_cast<double>(std::invoke(value_of, sum)));
+      value = combine(value, own);
     }
     Family& family = out.emplace_back(name, MetricType::kGauge, help);
     for (const auto& [labels, value] : series) family.Add(labels, value);
@@ -35,6 +37,22 @@ void AddMirrorFamilies(const std::vector<MirrorSum>& sums, bool names_topics,
   add("jangada_mirror_missed_offsets",
       "Offsets that the source deleted before they were copied, within the last hour.",
       &MirrorSum::skipped_offsets, std::plus());
+  add("jangada_mirror_kept_offsets", "Offsets that the copy keeps though its source lacks them.",
+      &MirrorSum::kept_offsets, std::plus());
+  add(
+      "jangada_mirror_offsets_age_seconds",
+      "The groups have the offsets here that they had at the source so long ago.",
+      [](const MirrorSum& sum) { return static_cast<double>(sum.offsets_age_ms) / 1e3; },
+      std::ranges::max);
+
+  Family& omissions = out.emplace_back("jangada_mirror_omissions", MetricType::kGauge,
+                                       "Topics and groups that are selected and not copied.");
+  int64_t faults = 0;
+  for (const MirrorProcess& process : processes) {
+    faults += std::ranges::count_if(process.topics, &MirrorProcess::Omission::is_fault) +
+              std::ranges::count_if(process.groups, &MirrorProcess::Omission::is_fault);
+  }
+  if (!processes.empty()) omissions.Add(static_cast<double>(faults));
 }
 
 }  // namespace jangada::server

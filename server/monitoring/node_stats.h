@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/shard_stats.h"
 #include "server/broker/replica_totals.h"
+#include "server/cluster/mirror_processes.h"
 #include "server/cluster/node_status.h"
 #include "server/cluster/scrub_state.h"
 #include "server/grpc/grpc_stats.h"
@@ -81,6 +82,7 @@ struct NodeStats {
   double oldest_produce_seconds = 0;  // of Kafka's clients, that no answer has left for
   HttpServer::Stats http;
   TlsStats tls;
+  std::vector<MirrorProcess> mirror_processes;
   bool per_partition = false;  // replicas.partitions was asked for
   bool names_groups = true;    // series for each consumer group
   bool names_clients = true;   // and for each client that is throttled

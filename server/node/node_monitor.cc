@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/loopback.h"
 #include "base/turn_clock.h"
+#include "server/broker/mirror_broker.h"
 #include "server/broker/partition_calls.h"
 #include "server/config/security_config.h"
 #include "server/monitoring/exposition.h"
@@ -324,6 +325,8 @@ void NodeMonitor::FinishMetrics(const std::shared_ptr<Gathering>& gathering) {
 void NodeMonitor::FillRest(NodeStats& stats) const {
   const Config& config = context_.config;
   stats.node = config.self();
+  stats.mirror_processes = context_.services.broker().mirrors().processes().ListRunning(
+      context_.services.broker().DateMs());
   {
     const std::lock_guard lock(mutex_);
     stats.ready = ready_ && !draining_;

@@ -21,6 +21,7 @@ constexpr uint8_t kSettleQueue = 9;
 constexpr uint8_t kBucket = 10;
 constexpr uint8_t kAdvanceWatermark = 11;
 constexpr uint8_t kMirror = 12;
+constexpr uint8_t kKeepRecords = 13;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -94,6 +95,9 @@ Bytes EncodeCommand(const PartitionCommand& command) {
   } else if (const auto* mirror = std::get_if<MirrorCommand>(&command)) {
     AppendBig<uint8_t>(&out, kMirror);
     out += fields::Written(*mirror);
+  } else if (const auto* keep = std::get_if<KeepRecords>(&command)) {
+    AppendBig<uint8_t>(&out, kKeepRecords);
+    out += fields::Written(*keep);
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -127,6 +131,7 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
     return DecodeFields<bucket::AdvanceWatermark>(in.Take(in.remaining()));
   }
   if (kind == kMirror) return DecodeFields<MirrorCommand>(in.Take(in.remaining()));
+  if (kind == kKeepRecords) return DecodeFields<KeepRecords>(in.Take(in.remaining()));
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();

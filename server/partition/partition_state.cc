@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "server/partition/requests.h"
 #include "server/replication/placeholders.h"
 #include "storage/record_batch/imported.h"
 #include "storage/record_batch/marker.h"
@@ -21,6 +22,7 @@ constexpr uint8_t kStateWithQueuesVersion = 5;
 constexpr uint8_t kStateWithChunksVersion = 6;
 constexpr uint8_t kStateWithCommitsVersion = 7;
 constexpr uint8_t kMirroredStateVersion = 8;
+constexpr uint8_t kStateWithKeptRecordsVersion = 9;
 
 Error Damaged() {
   return {ErrorCode::kDataCorrupt,
@@ -136,6 +138,8 @@ void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& com
     if (!pending_.is_unused()) pending_.Advance(*advance);
   } else if (const auto* mirror = std::get_if<MirrorCommand>(&command)) {
     mirror_.Apply(*mirror, high_watermark_);
+  } else if (const auto* keep = std::get_if<KeepRecords>(&command)) {
+    if (keep->end > log_start_offset_) mirror_.kept_end = keep->end;
   }
 }
 
@@ -160,7 +164,7 @@ void PartitionState::ApplyBucket(raft::Term term, const bucket::BucketCommand& c
   // Their last batches may be lost, and they could never fill that hole in their sequence.
   producers_.Clear();
   // Whichever former epoch a consumer knows, its records end where the restored ones do.
-  epochs_ = {{.term = 1, .first_offset = 0}};
+  epochs_ = {{.term = kRestoredEpoch, .first_offset = 0}};
 }
 
 void PartitionState::Trim(const TrimCommand& trim) {
@@ -170,6 +174,7 @@ void PartitionState::Trim(const TrimCommand& trim) {
     log_start_offset_ = offset;
     queues_.Trim(offset, records_end);
     chunks_.Trim(offset, high_watermark_);
+    if (offset >= mirror_.kept_end) mirror_.kept_end = 0;
   }
   // The run of offsets (or batch) that log_start_offset_ may lie inside of stays.
   while (epochs_.size() > 1 && epochs_[1].first_offset <= log_start_offset_) {
@@ -223,6 +228,10 @@ std::optional<TimePeak> PartitionState::first_dirty_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  if (mirror_.kept_end > 0) {
+    AppendBig<uint8_t>(&out, kStateWithKeptRecordsVersion);
+    AppendVarint(&out, mirror_.kept_end);
+  }
   if (mirror_.last.generation > 0) {
     AppendBig<uint8_t>(&out, kMirroredStateVersion);
     AppendSized(&out, fields::Written(mirror_));
@@ -290,6 +299,11 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
 
   ByteReader in(state);
   auto version = in.Big<uint8_t>();
+  if (version == kStateWithKeptRecordsVersion) {
+    mirror_.kept_end = in.Varint();
+    version = in.Big<uint8_t>();
+    if (!in.ok() || mirror_.kept_end <= 0) return Damaged();
+  }
   if (version == kMirroredStateVersion) {
     fields::Reader mirror(in.Sized());
     mirror(mirror_);

@@ -56,7 +56,11 @@ void Trimmer::OnLeadershipLost() { core_.executor().Cancel(std::exchange(retenti
 void Trimmer::DeleteRecords(int64_t offset, int64_t backup_wait_us,
                             Callback<Result<int64_t>> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
-  if (core_.is_mirror()) return done(MirrorRefuses(core_.where().topic));
+  if (core_.is_mirror()) {
+    const bool is_kept = offset > 0 && offset <= state_.mirror().kept_end;
+    return is_kept ? ProposeTrim(std::min(offset, state_.high_watermark()), std::move(done))
+                   : done(MirrorRefuses(core_.where().topic));
+  }
   if (core_.config().compacts && !core_.config().deletes_old) {
     return done(Error{ErrorCode::kFailedPrecondition,
                       "the topic is compacted, and its first records may be the last values of "
@@ -136,7 +140,8 @@ void Trimmer::ArmRetention() {
 /// Asks the store only when the answer may differ from the last one.
 void Trimmer::CheckRetention() {
   if (retention_under_way_ || !replica_.IsReadyLeader()) return;
-  if (core_.is_mirror()) return;  // its start follows the source's
+  // A mirror's start follows the source's. Only the records that it alone has expire here.
+  if (core_.is_mirror() && state_.mirror().kept_end == 0) return;
   if (state_.log_start_offset() == state_.high_watermark()) return;
   const int64_t now_ms = core_.executor().WallNowMs();
   // A clock that was ahead has put the next look far off.
@@ -303,6 +308,7 @@ void Trimmer::VerifyAges(AgeScan scan, int64_t due_ms) {
 
 /// `offset`: where the log shall start. `due_ms`: when age may remove more.
 void Trimmer::EndRetention(int64_t offset, int64_t due_ms) {
+  if (core_.is_mirror()) offset = std::min(offset, state_.mirror().kept_end);
   if (offset > state_.log_start_offset()) {
     log::Info("retention removes records group={} topic={} partition={} from={} to={}",
               core_.group().value(), core_.where().topic, core_.where().partition,

@@ -56,6 +56,7 @@ class Kafka:
     def __init__(self, disks: Sequence[pathlib.Path], offset: int, jars: pathlib.Path, logs: pathlib.Path,
                  conditions: Conditions = PLAIN_CONDITIONS) -> None:
         """Each node has a log directory in each of `disks`, and its metadata in the first."""
+        self.more_settings: list[str] = []  # lines that replace those of the template
         self.conditions = conditions
         self.certificates = disks[0] / "certificates"
         self.replication_ports = {node: PORTS["grpc"] + node + offset for node in NODES}
@@ -141,7 +142,7 @@ class Kafka:
         text = (TEMPLATES / "server.properties").read_text()
         for word, value in words.items():
             text = text.replace("{" + word + "}", str(value))
-        return text
+        return text + "".join(f"{line}\n" for line in self.more_settings)
 
     def _listeners(self, node: int) -> str:
         """Under conditions followers fetch at a listener of their own. These lines replace earlier ones."""

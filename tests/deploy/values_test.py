@@ -85,9 +85,9 @@ class ValuesTest(unittest.TestCase):
         labels = objects["Deployment", "jangada-mirror"]["spec"]["template"]["metadata"]["labels"]
         self.assertIn({"ports": [{"port": 7092}], "from": [{"podSelector": {"matchLabels": labels}}]},
                       objects["NetworkPolicy", "jangada"]["spec"]["ingress"])
-        command = pod(render({**OPEN, "mirror": {"sourceSecret": "kafka", "groups": ""}}),
+        command = pod(render({**OPEN, "mirror": {"sourceSecret": "kafka", "exclude": "canary", "groups": ""}}),
                       "Deployment")["containers"][0]["command"]
-        self.assertEqual((command[2], command[-1]), ("mirror", "--groups="))
+        self.assertEqual((command[2], *command[-2:]), ("mirror", "--exclude=canary", "--groups="))
 
     def test_the_first_user_stays_a_super_user(self) -> None:
         for given, expected in [("User:ops", "User:admin;User:ops"), (["User:a", "User:b"], "User:admin;User:a;User:b"),

@@ -99,6 +99,8 @@ fuzz_target(share_requests SOURCES instant_broker.cc LIBS jangada_kafka_protocol
 fuzz_target(provider_tokens LIBS fuzzed_tokens jangada_oidc PkgConfig::CJOSE)
 fuzz_target(provider_documents LIBS jangada_oauth jangada_oidc)
 fuzz_target(s3_answers LIBS jangada_s3)
+fuzz_target(mirror_answers LIBS jangada_mirror_source)
+fuzz_target(mirror_files LIBS jangada_mirror_source)
 fuzz_target(bucket_objects LIBS fuzzed_bucket)
 fuzz_target(partition_commands LIBS fuzzed_partition)
 

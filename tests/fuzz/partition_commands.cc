@@ -116,6 +116,7 @@ std::vector<std::string> Seeds() {
   const std::string queues = state.queues().Encode();
   return {
       Seed(kCommands, commands),
+      Seed(kCommands, Joined({server::MirrorCommand{.generation = 1}, server::KeepRecords{50}})),
       Seed(kCommands,
            Joined({Command{.kind = Command::Kind::kEndRestore, .chunks = chunks, .queues = queues},
                    Command{.kind = Command::Kind::kTrimLocal, .offset = 50},

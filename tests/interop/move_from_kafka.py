@@ -1,6 +1,7 @@
-"""A real Kafka with TLS and SCRAM is mirrored under load, while the mirror and nodes of both clusters are killed. Then
-follows the cut-over of docs/operate/moving-from-kafka.md, with default settings. mirror.py starts this with the Python
-clients' interpreter, the folder of Kafka's jars, and the programs as JSON.
+"""A real Kafka with TLS, SCRAM and changed defaults is mirrored into a closed cluster under load, while the mirror and
+nodes of both clusters are killed. The mirror has the rights that the manual names. Then follows the cut-over of
+docs/operate/moving-from-kafka.md. mirror.py starts this with the Python clients' interpreter, the folder of Kafka's
+jars, and the programs as JSON.
 
 The groups' programs run as `share` (consumer_protocol.py), and Kafka Streams as `transform` (exactly_once.py). All read
 the topic of payments. librdkafka is the reader that judges. Exit: 0, or 1 with the finding.
@@ -20,8 +21,9 @@ from confluent_kafka import Producer
 
 from tests.bench import rival_kafka
 from tests.bench.conditions import PASSWORD, USER, Conditions
+from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.harness import say
-from tests.fixture.local_cluster import Cluster, free_offset, listens, wait_until
+from tests.fixture.local_cluster import free_offset, listens, wait_until
 from tests.interop import exactly_once, kafka_in_use, secured
 from tests.interop.kafka_in_use import CODECS, TOPICS, Log, Settings
 from tests.interop.program import SECONDS, Failed, Program, Words
@@ -30,6 +32,12 @@ from tests.mirror.mirroring import Mirror, write_properties
 GROUPS = {"java-4": "consumer", "confluent-kafka": "classic", "franz-go": "classic"}  # each with its protocol
 STREAMS, PAYMENTS, RESULTS = "kafka-streams", "payments", "payments-out"
 INPUTS = [PAYMENTS, *(f"for-{name}" for name in GROUPS)]
+# Each default of Kafka's brokers, with the setting that it must become on the copies.
+CHANGED_DEFAULTS = {"log.retention.hours=2160": ("retention.ms", "7776000000"),
+                    "log.roll.hours=5": ("segment.ms", "18000000"),
+                    "message.max.bytes=5000000": ("max.message.bytes", "5000000"),
+                    "log.cleaner.delete.retention.ms=259200000": ("delete.retention.ms", "259200000"),
+                    "log.message.timestamp.after.max.ms=86400000": ("message.timestamp.after.max.ms", "86400000")}
 
 
 def await_that(condition: Callable[[], object], what: str) -> None:
@@ -120,14 +128,13 @@ class Move(contextlib.ExitStack):
     def __init__(self, folder: pathlib.Path, jars: pathlib.Path, programs: Mapping[str, Words]) -> None:
         super().__init__()
         self.folder, self.programs, self.payments = folder, programs, Payments()
-        self.kafka = self.enter_context(rival_kafka.Kafka([folder / "kafka"], free_offset(3), jars, folder,
-                                                          Conditions(tls=True)))
-        self.kafka.start()
-        self.target = self.enter_context(Cluster(folder / "jangada"))
+        self.kafka = rival_kafka.Kafka([folder / "kafka"], free_offset(3), jars, folder, Conditions(tls=True))
+        self.kafka.more_settings += CHANGED_DEFAULTS
+        self.enter_context(self.kafka).start()
+        self.target = self.enter_context(ClosedCluster(folder / "jangada"))
         security = {"security.protocol": "SASL_SSL", "ssl.ca.location": str(self.kafka.certificates / "ca.crt"),
                     "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": USER, "sasl.password": PASSWORD}
         self.there = {"bootstrap.servers": self.kafka.bootstrap(), "log_level": 0, **security}
-        self.here = {"bootstrap.servers": self.target.addresses("kafka"), "log_level": 0}
         java_file = self.kafka.conditions.java_options(self.kafka.certificates)[-1]
         self.at_kafka = {"BOOTSTRAP": self.kafka.bootstrap(), "JAVA_PROPERTIES": java_file,
                          "RDKAFKA_PROPERTIES": secured.properties_file(folder, security),
@@ -135,6 +142,24 @@ class Move(contextlib.ExitStack):
         java_settings = dict(line.split("=", 1) for line in pathlib.Path(java_file).read_text().splitlines())
         source = write_properties(folder / "kafka.properties", self.kafka.bootstrap(), java_settings)
         self.mirror = Mirror(self.target, source, ".*")
+        self.add_users()
+
+    def add_users(self) -> None:
+        applications, mirror = self.target.user("applications"), self.target.user("mirror")
+        for resource in ("--topic", "--group", "--transactional-id"):
+            self.target.allow(applications, resource, "*", "--operation", "all")
+        self.target.allow(mirror, "--topic", "*", "--operation", "create,alter,alter-configs,write,read")
+        self.target.allow(mirror, "--group", "*", "--operation", "read")
+        self.target.allow(mirror, "--cluster", "--operation", "describe-configs")
+        self.mirror.client_options = mirror.options()
+        addresses = self.target.addresses("kafka")
+        self.here = {"bootstrap.servers": addresses, "log_level": 0, **applications.librdkafka()}
+        self.at_jangada = {"BOOTSTRAP": addresses, **secured.environment_of(applications, self.folder)}
+
+    def expect_kafkas_defaults(self) -> None:
+        configs = json.loads(self.target.run("topic", "describe", PAYMENTS, "-o", "json"))["configs"]
+        if missing := set(CHANGED_DEFAULTS.values()) - configs.items():
+            raise Failed(f"the promoted {PAYMENTS} lacks the settings {missing}")
 
     def command(self, name: str) -> None:
         done = self.mirror.command(name)
@@ -188,7 +213,7 @@ class Move(contextlib.ExitStack):
     def use_jangada(self, before: Applications) -> None:
         self.payments.send(Producer({**self.here, "enable.idempotence": True}), 500)
         inputs = kafka_in_use.read(self.here, INPUTS)
-        with Applications(self.programs, {"BOOTSTRAP": self.here["bootstrap.servers"]}, self.folder / "after") as after:
+        with Applications(self.programs, self.at_jangada, self.folder / "after") as after:
             for name in GROUPS:
                 read_before = set(before.got(name))
                 left = inputs[f"for-{name}"].keys() - read_before
@@ -210,6 +235,7 @@ def play(jars: pathlib.Path, programs: Mapping[str, Words]) -> None:
                                                                                 programs) as move:
         before = move.use_kafka()
         move.command("promote")
+        move.expect_kafkas_defaults()
         say(f"{expect_equal(move.there, move.here)} records are equal")
         move.use_jangada(before)
 

@@ -83,6 +83,13 @@ def properties_file(folder: pathlib.Path, settings: dict[str, str]) -> str:
         return file.name
 
 
+def environment_of(who: Identity, folder: pathlib.Path) -> dict[str, str]:
+    """How a program connects, in each of the three forms."""
+    return {"RDKAFKA_PROPERTIES": properties_file(folder, who.librdkafka()),
+            "JAVA_PROPERTIES": properties_file(folder, java_settings(who)),
+            **{VARIABLES[key]: value for key, value in who.librdkafka().items()}}
+
+
 class TwoListeners(ClosedCluster):
     """Each node also takes SASL without TLS, on the port of a node that this cluster does not have."""
 
@@ -108,9 +115,7 @@ class Trial:
         environment = {
             **os.environ, "TOPIC": self.name, "GROUP": self.name,
             "BOOTSTRAP": cluster.addresses("kafka") if who.ca_file else cluster.plain_address(1),
-            "RDKAFKA_PROPERTIES": properties_file(cluster.folder, who.librdkafka()),
-            "JAVA_PROPERTIES": properties_file(cluster.folder, java_settings(who)),
-            **{VARIABLES[key]: value for key, value in who.librdkafka().items()}, **variables}
+            **environment_of(who, cluster.folder), **variables}
         # `timeout` also ends what a script has started.
         done = subprocess.run(["timeout", str(SECONDS), *self.client.words, action], env=environment, text=True,
                               stdin=subprocess.DEVNULL, capture_output=True, check=False)

@@ -17,8 +17,9 @@ LONG_FILES = {}  # files that may be longer, with the reason
 
 RECORD_BATCH = "storage/record_batch/"
 DIAGNOSIS = "server/diagnosis/"  # the command line applies its rules where no node can
-# The mirror speaks Kafka's protocol and SCRAM as a client, and compares a source's topic settings with our defaults.
-FOR_MIRROR = ["server/kafka/protocol/", "server/security/crypto.h", "server/cluster/topic_config.h"]
+# The mirror speaks Kafka's protocol and SCRAM as a client, and compares a source's settings with ours.
+FOR_MIRROR = ["server/kafka/protocol/", "server/security/crypto.h", "server/cluster/topic_config.h",
+              "server/cluster/queue_config.h", "server/cluster/mirror_state.h", "server/cluster/mirror_steps.h"]
 # The headers that are installed: the vocabulary that outsiders share with us. Below the client only values.
 PUBLIC = "jangada/"
 PUBLIC_VALUES = ["jangada/callback.h", "jangada/misuse.h", "jangada/record.h", "jangada/result.h"]

@@ -1,10 +1,7 @@
 """What a mirror copies, and where it stops."""
 
-import contextlib
 import json
 import shutil
-import socket
-import socketserver
 import struct
 import threading
 
@@ -17,6 +14,7 @@ from tests.fixture.backups import BucketCluster, await_upload
 from tests.fixture.s3_stand_in import StandIn
 from tests.mirror.mirror_case import SETTINGS, MirrorCase, causes, eventually, kafka_settings
 from tests.mirror.mirroring import PATIENCE, Mirror, write_properties
+from tests.mirror.proxy import rewriting_proxy
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
@@ -28,32 +26,6 @@ def stored_batches(cluster, topic):
             topic=topic, format=common_pb2.RECORD_FORMAT_BATCHES, isolation=common_pb2.ISOLATION_READ_COMMITTED),
             timeout=PATIENCE)
     return [(struct.unpack_from(">h", batch, 21)[0] & 7, batch[61:]) for batch in fetched.batches]
-
-
-def read_frame(stream):
-    """A request or a response of Kafka's protocol, with its size. Empty once the connection is closed."""
-    size = stream.read(4)
-    return size + stream.read(int.from_bytes(size))
-
-
-@contextlib.contextmanager
-def rewriting_proxy(address, old, new):
-    """The address of a proxy for a Kafka listener. In responses it replaces `old` by `new`, of the same length."""
-    class Relay(socketserver.StreamRequestHandler):
-        def handle(self):
-            with (contextlib.suppress(ConnectionError),
-                  socket.create_connection(tuple(address.rsplit(":", 1)), PATIENCE) as node,
-                  node.makefile("rb") as responses):
-                while request := read_frame(self.rfile):
-                    node.sendall(request)
-                    self.wfile.write(read_frame(responses).replace(old, new))
-
-    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as server:
-        threading.Thread(target=server.serve_forever).start()
-        try:
-            yield f"127.0.0.1:{server.server_address[1]}"
-        finally:
-            server.shutdown()
 
 
 class CopyTest(MirrorCase):
@@ -199,6 +171,8 @@ class CopyTest(MirrorCase):
             mirror.await_ends(self.ends())
             eventually(lambda: "the source deleted 7 offsets before they were copied" in mirror.log(), "the warning")
             self.assertIn("7 records", causes(self.target)["mirror_missed_records"]["text"])
+            trim(30)  # until then the copy keeps what the source might have lost
+            eventually(lambda: mirror.partitions()[self.name, 0]["start_offset"] == 30, "the start")
         self.assert_equal_records()
         self.here.delete_topic(self.name)
 

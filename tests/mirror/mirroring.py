@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Mapping
 from typing import Any, Self
 
-from tests.fixture.local_cluster import ENDS_WITH_US, Cluster, wait_until
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, wait_until
 
 PATIENCE = 120  # seconds; only a failure takes so long
 
@@ -27,6 +27,7 @@ class Mirror:
         self.topics = topics
         self.source = ("--source", str(properties), "--topics", topics)
         self.options = options
+        self.client_options = target.client_options
         self.log_file = target.folder / f"mirror-{id(self)}.log"
         self.process: subprocess.Popen[bytes] | None = None
 
@@ -41,10 +42,13 @@ class Mirror:
         self.kill()
         error.add_note(f"the mirror's log ends:\n{self.log()[-3000:]}")
 
+    def _program(self) -> list[str]:
+        return [str(BIN / "jangada"), "-b", self.target.addresses(), *self.client_options]
+
     def start(self) -> None:
         with open(self.log_file, "ab") as log:
             self.process = subprocess.Popen(
-                [*ENDS_WITH_US, *self.target.command(), "mirror", "run", *self.source, *self.options],
+                [*ENDS_WITH_US, *self._program(), "mirror", "run", *self.source, *self.options],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def stop(self) -> None:
@@ -71,7 +75,7 @@ class Mirror:
 
     def command(self, name: str, *words: str) -> subprocess.CompletedProcess[str]:
         """plan, verify or promote, which may fail."""
-        return subprocess.run([*self.target.command(), "mirror", name, *self.source, *words, "--timeout", "60"],
+        return subprocess.run([*self._program(), "mirror", name, *self.source, *words, "--timeout", "60"],
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=10 * PATIENCE,
                               check=False)
 
@@ -87,7 +91,7 @@ class Mirror:
 
     def status(self) -> Any:
         said = self.target.run("mirror", "status", "--topics", self.topics, "-o", "json", check=False)
-        return json.loads(said or '{"topics": [], "partitions": []}')
+        return json.loads(said or '{"topics": [], "partitions": [], "omissions": []}')
 
     def partitions(self) -> dict[tuple[str, int], Any]:
         return {(one["topic"], one["partition"]): one for one in self.status()["partitions"]}

@@ -9,7 +9,7 @@
 
 #include "base/printable.h"
 #include "client/cli/parser/values.h"
-#include "client/mirror/position_writer.h"
+#include "client/mirror/group_copy.h"
 #include "client/mirror/readiness.h"
 #include "client/mirror/source/rules.h"
 #include "client/mirror/verifier.h"
@@ -64,6 +64,8 @@ class Promotion {
     }
     TRY(AwaitGenerations(context_, setup_, done_.topics, /*as_mirrors=*/false));
     TRY(CheckSourceStayed());
+    done_.notes.insert(done_.notes.end(), refused_settings_.begin(), refused_settings_.end());
+    done_.listed_notes = AsList(done_.notes);
     return done_;
   }
 
@@ -143,7 +145,10 @@ class Promotion {
     TRY_ASSIGN(const auto settings, source_.SettingsOf(names));
     for (const std::string& name : names) {
       if (!settings.at(name).ok()) return settings.at(name).error();
-      TRY(setup_.target.Follow(mirror::FollowRequestOf(view_.cluster, name, *settings.at(name))));
+      TRY_ASSIGN(const v1::FollowResponse response, setup_.target.Follow(mirror::FollowRequestOf(
+                                                        view_.cluster, name, *settings.at(name))));
+      for (const auto& [key, why] : response.refused_configs())
+        refused_settings_.insert(mirror::RefusedSetting(name, key, why));
     }
     return {};
   }
@@ -154,7 +159,7 @@ class Promotion {
     int64_t repeated = 0;
     for (auto& [where, position] : queue.positions) {
       const auto end = view_.ends.find(where);
-      if (end == view_.ends.end()) continue;
+      if (end == view_.ends.end() || position.offset < 0) continue;
       if (position.unfinished == 0) position.offset = end->second;
       repeated += end->second - position.offset - std::max<int64_t>(position.unfinished, 0);
     }
@@ -164,29 +169,11 @@ class Promotion {
   }
 
   Status CopyPositions(const mirror::SourceGroup& group) {
-    TRY_ASSIGN(mirror::Positions here, setup_.target.PositionsOf(group));
-    const mirror::Positions planned =
-        mirror::PositionWriter().Plan(group.positions, here, /*renews=*/!group.is_queue);
-    const Status written = planned.empty() ? Status() : setup_.target.SetPositions(group, planned);
-    const bool has_moved = !written.ok() && written.error().code == ErrorCode::kFailedPrecondition;
-    if (!written.ok() && !has_moved) return written.error();
-    ++done_.groups;
-    for (const auto& [where, position] : group.positions) {
-      const int64_t offset =
-          written.ok() && planned.contains(where) ? position.offset : here[where].offset;
-      const mirror::GroupPosition& former = here[where];
-      if (!group.is_queue && !former.is_mirrored && former.offset >= 0 && former.offset < offset) {
-        done_.notes.push_back("group '" + group.name + "' had offset " +
-                              std::to_string(former.offset) + " of its own in " +
-                              mirror::NameOf(where) + ", and now has the source's");
-      }
-      if (offset == position.offset) continue;
-      done_.notes.push_back("group '" + group.name + "' keeps " +
-                            (offset < 0 ? "no offset" : "offset " + std::to_string(offset)) +
-                            " in " + mirror::NameOf(where) + "; the source has " +
-                            std::to_string(position.offset) +
-                            (has_moved ? " (" + written.error().message + ")" : ""));
-    }
+    TRY_ASSIGN(const std::vector<mirror::Omission> omissions,
+               mirror::GroupCopy().Copy(setup_.target, group, view_.ends,
+                                        mirror::GroupCopy::Round::kLast));
+    for (const mirror::Omission& omission : omissions) done_.notes.push_back(omission.text);
+    if (!group.positions.empty()) ++done_.groups;
     return {};
   }
 
@@ -225,6 +212,7 @@ class Promotion {
   const mirror::Stop never_;
   mirror::Source source_{setup_.source, never_.requested()};
   mirror::CutOverView view_;
+  std::set<std::string> refused_settings_;
   CutOver done_;
 };
 

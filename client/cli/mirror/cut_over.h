@@ -20,6 +20,7 @@ struct CutOver {
   std::vector<std::string> topics;  // also those that were promoted before
   int64_t groups = 0;
   std::vector<std::string> notes;
+  std::string listed_notes;  // for people: the first of each kind
 };
 
 /// kFailedPrecondition: nothing was promoted, and the obstacles are printed. kDataCorrupt: the

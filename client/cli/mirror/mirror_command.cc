@@ -7,6 +7,7 @@
 
 #include "base/printable.h"
 #include "client/cli/parser/values.h"
+#include "server/cluster/mirror_state.h"
 
 namespace jangada::client {
 
@@ -30,6 +31,13 @@ Option TopicsOption(MirrorOptions* options) {
           .refuses_empty = true};
 }
 
+Option ExcludeOption(MirrorOptions* options) {
+  return {.names = "--exclude",
+          .value = "PATTERN",
+          .target = &options->exclude,
+          .help = "Topics that are left out, though --topics matches them"};
+}
+
 Option GroupsOption(MirrorOptions* options) {
   return {.names = "--groups",
           .value = "PATTERN",
@@ -40,21 +48,37 @@ Option GroupsOption(MirrorOptions* options) {
 Result<MirrorSetup> MirrorSetup::Make(const Context& context, const MirrorOptions& options) {
   std::ignore =
       std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to sockets that a broker may have closed
-  TRY_ASSIGN(mirror::NamePattern topics, mirror::NamePattern::Make(options.topics, "--topics"));
+  TRY_ASSIGN(const auto topics, mirror::NamePattern::Make(options.topics, "--topics"));
+  TRY_ASSIGN(const auto excluded, mirror::NamePattern::Make(options.exclude, "--exclude"));
   TRY_ASSIGN(mirror::NamePattern groups, mirror::NamePattern::Make(options.groups, "--groups"));
   mirror::SourceOptions source;
   if (!options.source.empty()) {
     TRY_ASSIGN(source, mirror::ReadSourceOptions(options.source));
   }
   return MirrorSetup{std::move(source),
-                     std::move(topics),
+                     topics.Without(excluded),
                      std::move(groups),
                      {context.client, context.timeout_ms}};
 }
 
 Error NoneMatches(const std::string& what, const MirrorOptions& options) {
-  return {ErrorCode::kNotFound, "no " + what + " matches --topics '" + options.topics +
-                                    "'; a pattern must match the whole name"};
+  return {ErrorCode::kNotFound,
+          "no " + what + " matches --topics '" + options.topics +
+              (options.exclude.empty() ? "" : "' without --exclude '" + options.exclude) +
+              "'; a pattern must match the whole name"};
+}
+
+std::vector<mirror::Omission> OmissionsOf(const v1::DescribeMirrorsResponse& mirrors,
+                                          int64_t ago_ms) {
+  std::vector<mirror::Omission> all;
+  for (const v1::MirrorProcess& process : mirrors.processes()) {
+    if (process.silent_ms() > ago_ms + server::kMirrorSilentMs) continue;
+    for (const auto* omissions : {&process.topics(), &process.groups()}) {
+      for (const auto& one : *omissions) all.push_back({one.name(), one.text(), one.is_fault()});
+    }
+  }
+  std::ranges::stable_partition(all, &mirror::Omission::is_fault);
+  return all;
 }
 
 std::string AsList(const std::vector<std::string>& lines) {
@@ -78,7 +102,7 @@ Command MirrorCommands() {
                         "jangada mirror run --source kafka.properties --topics '.*'"}},
           .also = {"migrate", "replicate", "standby", "mirrormaker"},
           .commands = {MirrorPlanRow(), MirrorRunRow(), MirrorStatusRow(), MirrorVerifyRow(),
-                       MirrorPromoteRow(), MirrorDemoteRow(), MirrorOffsetsRow()}};
+                       MirrorPromoteRow(), MirrorDemoteRow(), MirrorTrimRow(), MirrorOffsetsRow()}};
 }
 
 }  // namespace jangada::client

@@ -16,10 +16,12 @@ struct MirrorOptions {
   std::string source;  // the path of its properties
   std::string topics;
   std::string groups = ".*";
+  std::string exclude = {};  // of the topics
 };
 
 Option SourceOption(MirrorOptions* options, bool required = true);
 Option TopicsOption(MirrorOptions* options);
+Option ExcludeOption(MirrorOptions* options);
 Option GroupsOption(MirrorOptions* options);
 
 /// The options, checked.
@@ -34,6 +36,10 @@ struct MirrorSetup {
 
 /// kNotFound, for a pattern that matches nothing.
 Error NoneMatches(const std::string& what, const MirrorOptions& options);
+/// What the mirroring processes do not copy, the faults first. Those that have stopped count if
+/// they ran until `ago_ms` ago.
+std::vector<mirror::Omission> OmissionsOf(const v1::DescribeMirrorsResponse& mirrors,
+                                          int64_t ago_ms = 0);
 /// The first of them, one a line and indented, and how many more there are.
 std::string AsList(const std::vector<std::string>& lines);
 /// "2m10s"; "unknown" where it is negative.
@@ -46,6 +52,7 @@ Command MirrorStatusRow();
 Command MirrorVerifyRow();
 Command MirrorPromoteRow();
 Command MirrorDemoteRow();
+Command MirrorTrimRow();
 Command MirrorOffsetsRow();
 
 }  // namespace jangada::client

@@ -37,13 +37,8 @@ Status PlanTopic(const MirrorSetup& setup, const mirror::SourceCluster& cluster,
   TRY_ASSIGN(const v1::FollowResponse response, setup.target.Follow(request));
   const mirror::Settings refused(response.refused_configs().begin(),
                                  response.refused_configs().end());
-  for (const auto& [key, why] : refused) {
-    plan.warnings.push_back(std::string(name)
-                                .append(" does not get the setting ")
-                                .append(key)
-                                .append(": ")
-                                .append(why));
-  }
+  for (const auto& [key, why] : refused)
+    plan.warnings.push_back(mirror::RefusedSetting(name, key, why));
   return {};
 }
 
@@ -92,10 +87,11 @@ Status PlanGroups(const MirrorSetup& setup, mirror::Source& source,
     plan.groups.push_back(group.name);
     if (!group.is_queue) continue;
     plan.warnings.push_back("queue '" + group.name +
-                            "' gets its start offsets, but not its settings; it repeats what it "
+                            "' gets its start offsets, but no setting except "
+                            "share.auto.offset.reset; it repeats what it "
                             "has finished behind them");
   }
-  for (const Error& unread : read.unread) plan.warnings.push_back(unread.message);
+  for (const auto& [group, unread] : read.unread) plan.warnings.push_back(unread.message);
   TRY_ASSIGN(const bool sees_all, mirror::SeesAllGroups(source));
   if (!sees_all) {
     plan.warnings.emplace_back(
@@ -173,7 +169,7 @@ Command MirrorPlanRow() {
           "It changes nothing in either cluster. Topics that the source's user may not describe "
           "are not seen.",
       .options = {SourceOption(options.get()), TopicsOption(options.get()),
-                  GroupsOption(options.get())},
+                  ExcludeOption(options.get()), GroupsOption(options.get())},
       .examples = {{"A whole cluster",
                     "jangada mirror plan --source kafka.properties --topics '.*'"}},
       .json =

@@ -1,13 +1,10 @@
 // jangada mirror promote, and jangada mirror demote
-#include <algorithm>
 #include <iostream>
-#include <map>
 #include <memory>
-#include <string_view>
-#include <tuple>
 
 #include "base/invalid.h"
 #include "client/cli/mirror/cut_over.h"
+#include "client/cli/mirror/failover_losses.h"
 #include "client/cli/output/json_values.h"
 #include "client/cli/parser/values.h"
 
@@ -20,47 +17,16 @@ struct PromoteOptions {
   bool source_lost = false;
 };
 
-/// The oldest copies come first.
-std::vector<std::string> AgesOfCopies(const v1::DescribeMirrorsResponse& mirrors) {
-  std::map<std::string, int32_t> unanswered;  // partitions, of each topic that has a source
-  for (const mirror::MirroredTopic& topic : mirrors.topics()) {
-    if (topic.is_mirror() && !topic.source_cluster_id().empty())
-      unanswered[topic.name()] = topic.partitions();
-  }
-  std::vector<v1::MirrorPartition> copies(mirrors.partitions().begin(), mirrors.partitions().end());
-  std::erase_if(copies,
-                [&unanswered](const auto& one) { return !unanswered.contains(one.topic()); });
-  std::ranges::sort(copies, {}, [](const v1::MirrorPartition& one) {
-    return std::tuple(-one.lag_ms(), std::string_view(one.topic()), one.partition());
-  });
-  std::vector<std::string> lines;
-  for (const v1::MirrorPartition& one : copies) {
-    --unanswered[one.topic()];
-    // A copy without lag is as old as its last report.
-    const int64_t age_ms = one.lag_ms() == 0 ? one.silent_ms() : one.lag_ms();
-    std::string line = mirror::NameOf({one.topic(), one.partition()}) + " ends at offset " +
-                       std::to_string(one.end_offset());
-    line += age_ms < 0 ? ", and its age is not known"
-                       : ", and may lack the last " + AgeText(age_ms + 999);
-    if (one.lag_records() > 0)
-      line += "; it lacks at least " + Counted(one.lag_records(), "record");
-    if (one.needs_verify()) line += "; it may lack tombstones";
-    lines.push_back(line);
-  }
-  for (const auto& [topic, count] : unanswered) {
-    if (count > 0)
-      lines.insert(lines.begin(),
-                   topic + " has " + Counted(count, "partition") + " without a leader");
-  }
-  return lines;
-}
-
 Result<CutOver> PromoteWithoutSource(const Context& context, const MirrorOptions& options,
                                      const MirrorSetup& setup) {
   TRY_ASSIGN(const auto mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
   if (mirrors.topics().empty()) return NoneMatches("mirror", options);
-  CutOver done{.topics = {}, .notes = AgesOfCopies(mirrors)};
-  if (MayAsk(context)) std::cerr << AsList(done.notes);
+  CutOver done;
+  for (const std::vector<std::string>& losses : FailoverLosses(setup.target, mirrors)) {
+    done.notes.insert(done.notes.end(), losses.begin(), losses.end());
+    done.listed_notes += AsList(losses);
+  }
+  if (MayAsk(context)) std::cerr << done.listed_notes;
   TRY(Confirm(context, "Promote " + Counted(mirrors.topics_size(), "topic") +
                            " without what the source may still have?"));
   for (const mirror::MirroredTopic& topic : mirrors.topics()) {
@@ -81,7 +47,7 @@ Status PromoteMirrors(const Context& context, const PromoteOptions& options) {
              options.source_lost ? PromoteWithoutSource(context, options.mirror, setup)
                                  : PromoteChecked(context, options.mirror, setup, options.times));
   std::string sentence =
-      AsList(done.notes) + "promoted " + Counted(std::ssize(done.topics), "topic");
+      done.listed_notes + "promoted " + Counted(std::ssize(done.topics), "topic");
   if (done.groups > 0) sentence += " with the offsets of " + Counted(done.groups, "group");
   return Answer(
       context,
@@ -120,11 +86,13 @@ Command MirrorPromoteRow() {
               "running. It requires "
               "equal topics, partitions, ends and last records, no open transaction, no member in "
               "a group that reads "
-              "the topics, and a source that stays quiet. Then it copies the groups' offsets once "
+              "the topics, and a source that stays quiet. Then it copies the settings and the "
+              "groups' offsets once "
               "more and promotes. "
               "It exits with 1 if the source has taken a record meanwhile.",
           .options = {SourceOption(&options->mirror, /*required=*/false),
                       TopicsOption(&options->mirror),
+                      ExcludeOption(&options->mirror),
                       GroupsOption(&options->mirror),
                       {.names = "--wait",
                        .value = "TIME",
@@ -136,7 +104,8 @@ Command MirrorPromoteRow() {
                        .help = "For so long nothing may change at the source"},
                       {.names = "--source-lost",
                        .target = &options->source_lost,
-                       .help = "Check nothing, and say how old each copy is. A transaction may "
+                       .help = "Check nothing. It says how old the copies and the groups' offsets "
+                               "are, and what retention will delete. A transaction may "
                                "then be torn between partitions. "
                                "It also takes a demotion back"}},
           .examples = {{"A planned cut-over",
@@ -156,7 +125,7 @@ Command MirrorDemoteRow() {
               "A demoted topic is a mirror without a source. It keeps its records, and `jangada "
               "mirror run` can "
               "copy into it from the cluster that has taken over.",
-          .options = {TopicsOption(options.get())},
+          .options = {TopicsOption(options.get()), ExcludeOption(options.get())},
           .examples = {{"At the cluster that hands over", "jangada mirror demote --topics '.*'"}},
           .json = R"({"topics": ["string"]})",
           .run = [options](const Context& context) { return DemoteTopics(context, *options); }};

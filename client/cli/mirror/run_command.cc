@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "base/invalid.h"
@@ -61,7 +62,7 @@ class MirrorScreen {
     int64_t stopped = 0;
     bool is_known = !all.empty();
     bool is_complete = is_known;
-    for (const auto& [where, mirror_id, progress, idle_us] : all) {
+    for (const auto& [where, mirror_id, progress, idle_us, offsets_us] : all) {
       if (!progress.stop_reason.empty()) {
         ++stopped;
         continue;
@@ -129,12 +130,30 @@ Status FollowFirst(mirror::TopicFollower& topics, const MirrorOptions& options,
     return {};
   }
   const auto is_denied = [](const auto& one) {
-    return one.second.code == ErrorCode::kPermissionDenied ||
-           one.second.code == ErrorCode::kInvalidArgument;
+    return one.second.error.code == ErrorCode::kPermissionDenied ||
+           one.second.error.code == ErrorCode::kInvalidArgument;
   };
   if (!std::ranges::all_of(topics.refusals(), is_denied)) return {};
-  const auto& [topic, error] = *topics.refusals().begin();
-  return Error{error.code, "no topic can be mirrored; " + topic + ": " + error.message};
+  const auto& [topic, refusal] = *topics.refusals().begin();
+  return Error{refusal.error.code,
+               "no topic can be mirrored; " + topic + ": " + refusal.error.message};
+}
+
+/// A process that is started again, also with another --exclude, replaces its former report.
+uint64_t ProcessId(const MirrorSetup& setup, const MirrorOptions& options) {
+  const HostPort& source = setup.source.bootstrap.front();
+  return std::hash<std::string>()(source.host + "\n" + std::to_string(source.port) + "\n" +
+                                  options.topics + "\n" + options.groups);
+}
+
+/// To the log, and to the cluster for its status.
+void ReportOmissions(const mirror::Target& target, uint64_t process, mirror::Omissions omissions,
+                     mirror::Notices& notices) {
+  notices.SayOnce(omissions);
+  const Status reported = target.Report(process, std::move(omissions));
+  notices.Say("report", reported.ok() || mirror::IsPassing(reported.error().code)
+                            ? ""
+                            : "status cannot show what is not copied: " + reported.error().message);
 }
 
 Status RunMirror(const Context& context, const RunOptions& options) {
@@ -144,8 +163,9 @@ Status RunMirror(const Context& context, const RunOptions& options) {
   mirror::Notices notices([&screen](const std::string& line) { screen.Log(line); });
   mirror::CopyTable table(std::move(from));
   mirror::Stop stop;
-  const mirror::MirrorParts parts{setup.source, setup.target, table, stop};
-  mirror::TopicFollower topics(parts, setup.topics, options.replicas, &notices);
+  const mirror::MirrorParts parts{setup.source, setup.target, setup.topics,
+                                  setup.groups, table,        stop};
+  mirror::TopicFollower topics(parts, options.replicas, &notices);
   TRY(FollowFirst(topics, options.mirror, screen));
 
   const StopSignal signal;
@@ -154,7 +174,15 @@ Status RunMirror(const Context& context, const RunOptions& options) {
     }
     stop.Request();
   });
-  const mirror::GroupFollower groups(parts, setup.topics, setup.groups, &notices);
+  std::optional<mirror::GroupFollower> groups;
+  if (!options.mirror.groups.empty()) groups.emplace(parts);
+  const auto report = [&](const Status& followed) {
+    topics.ReportStops(followed);
+    mirror::Omissions omissions{.topics = topics.ListOmissions(), .groups = {}};
+    if (groups) groups->AddOmissions(omissions);
+    ReportOmissions(setup.target, ProcessId(setup, options.mirror), std::move(omissions), notices);
+  };
+  report({});
   std::map<std::pair<int32_t, int>, mirror::CopyLane> lanes;
   int64_t follow_at_us = NowUs() + kFollowTopicsEveryUs;
   do {
@@ -166,7 +194,7 @@ Status RunMirror(const Context& context, const RunOptions& options) {
       const Status followed = topics.FollowTopics();
       if (stop.requested()) break;
       notices.Say("topics", followed.ok() ? "" : followed.error().message + "; trying again");
-      topics.ReportStops(followed);
+      report(followed);
       follow_at_us = NowUs() + kFollowTopicsEveryUs;
     } else if (table.TakeWishForLeaders()) {
       std::ignore = topics.FollowLeaders();  // what lasts is told by the next FollowTopics
@@ -195,6 +223,7 @@ Command MirrorRunRow() {
       .options =
           {SourceOption(&options->mirror),
            TopicsOption(&options->mirror),
+           ExcludeOption(&options->mirror),
            GroupsOption(&options->mirror),
            {.names = "--replicas",
             .value = "N",

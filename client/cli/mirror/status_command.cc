@@ -27,6 +27,11 @@ bool KnowsLag(const mirror::MirroredTopic& topic) {
   return sum.has_source() && sum.partitions() - sum.unreported_partitions() == topic.partitions();
 }
 
+/// -1: not known.
+int64_t OffsetsAgeMs(const auto& sum_or_partition) {
+  return sum_or_partition.has_offsets_age_ms() ? sum_or_partition.offsets_age_ms() : -1;
+}
+
 json::Json MirrorsAsJson(const v1::DescribeMirrorsResponse& mirrors) {
   json::Json topics = json::Json::array();
   json::Json partitions = json::Json::array();
@@ -37,7 +42,8 @@ json::Json MirrorsAsJson(const v1::DescribeMirrorsResponse& mirrors) {
          {"partitions", topic.partitions()},
          {"source_cluster_id", json::TextOrNull(topic.source_cluster_id())},
          {"lag_records", json::OrNull(KnowsLag(topic) ? topic.sum().lag_records() : -1)},
-         {"lag_ms", json::OrNull(KnowsLag(topic) ? topic.sum().lag_ms() : -1)}});
+         {"lag_ms", json::OrNull(KnowsLag(topic) ? topic.sum().lag_ms() : -1)},
+         {"offsets_age_ms", json::OrNull(OffsetsAgeMs(topic.sum()))}});
   }
   for (const v1::MirrorPartition& one : mirrors.partitions()) {
     partitions.push_back({{"topic", one.topic()},
@@ -49,9 +55,14 @@ json::Json MirrorsAsJson(const v1::DescribeMirrorsResponse& mirrors) {
                           {"silent_ms", one.silent_ms()},
                           {"missed_offsets", one.skipped_offsets()},
                           {"needs_verify", one.needs_verify()},
-                          {"stop_reason", json::TextOrNull(one.stop_reason())}});
+                          {"stop_reason", json::TextOrNull(one.stop_reason())},
+                          {"kept_end", json::OrNull(one.kept_end() > 0 ? one.kept_end() : -1)},
+                          {"offsets_age_ms", json::OrNull(OffsetsAgeMs(one))}});
   }
-  return {{"topics", topics}, {"partitions", partitions}};
+  json::Json omissions = json::Json::array();
+  for (const mirror::Omission& one : OmissionsOf(mirrors))
+    omissions.push_back({{"name", one.name}, {"text", one.text}, {"is_fault", one.is_fault}});
+  return {{"topics", topics}, {"partitions", partitions}, {"omissions", omissions}};
 }
 
 Status ShowMirrors(const Context& context, const MirrorOptions& options) {
@@ -68,8 +79,11 @@ Status ShowMirrors(const Context& context, const MirrorOptions& options) {
                      [&followed](const auto& one) { return !followed.contains(one.topic()); }),
       partitions.end());
   if (context.output.json) return context.output.Print(json::Document(MirrorsAsJson(mirrors)));
-  if (mirrors.topics().empty()) return context.output.Print("no topic is a mirror\n");
-  Table table({"TOPIC", "STATE", "PARTITIONS", "LAG", "BEHIND", "SOURCE"});
+  std::vector<std::string> omissions;
+  for (const mirror::Omission& one : OmissionsOf(mirrors)) omissions.push_back(one.text);
+  if (mirrors.topics().empty())
+    return context.output.Print("no topic is a mirror\n" + AsList(omissions));
+  Table table({"TOPIC", "STATE", "PARTITIONS", "LAG", "BEHIND", "SOURCE", "OFFSETS"});
   for (const mirror::MirroredTopic& topic : mirrors.topics()) {
     const std::string state = MirrorStateOf(topic);
     const bool has_lag = KnowsLag(topic);
@@ -80,7 +94,8 @@ Status ShowMirrors(const Context& context, const MirrorOptions& options) {
                int64_t{topic.partitions()},
                has_lag ? std::to_string(topic.sum().lag_records()) : "",
                has_lag ? AgeText(topic.sum().lag_ms()) : "",
-               topic.source_cluster_id()});
+               topic.source_cluster_id(),
+               topic.sum().has_source() ? AgeText(OffsetsAgeMs(topic.sum())) : ""});
   }
   std::vector<std::string> faults;
   for (const v1::MirrorPartition& one : partitions) {
@@ -88,13 +103,15 @@ Status ShowMirrors(const Context& context, const MirrorOptions& options) {
     if (!one.stop_reason().empty()) faults.push_back(name + " has stopped: " + one.stop_reason());
     if (one.needs_verify())
       faults.push_back(name + " may lack tombstones: run `jangada mirror verify`");
+    if (one.kept_end() > 0) faults.push_back(mirror::KeptRecords(name, one.kept_end()));
     if (one.skipped_offsets() > 0) {
       faults.push_back(name + ": the source deleted " + Counted(one.skipped_offsets(), "offset") +
                        " before the mirror came to them");
     }
   }
+  const std::string lines = AsList(faults) + AsList(omissions);
   return context.output.Print(table.ToString(context.output.color) +
-                              (faults.empty() ? "" : "\n" + AsList(faults)));
+                              (lines.empty() ? "" : "\n" + lines));
 }
 
 Status PrintOffsetsForKafka(const Context& context, const MirrorOptions& options,
@@ -124,15 +141,19 @@ Command MirrorStatusRow() {
       .more =
           "A topic is mirroring, waiting (for the first report to a new leader), stopped (a line "
           "below says why), silent (no process has reported "
-          "for 45 s), unverified, unavailable (a partition has no leader), demoted or promoted.",
-      .options = {TopicsOption(options.get())},
+          "for 45 s), unverified, unavailable (a partition has no leader), demoted or promoted. "
+          "OFFSETS is the age of the groups' offsets. The last lines name the topics, settings and "
+          "groups that are selected and not copied.",
+      .options = {TopicsOption(options.get()), ExcludeOption(options.get())},
       .examples = {{"All mirrors", "jangada mirror status"}},
       .json = R"({"topics": [{"topic": "string", "state": "string", "partitions": "integer",
-   "source_cluster_id": "string|null", "lag_records": "integer|null", "lag_ms": "integer|null"}],
+   "source_cluster_id": "string|null", "lag_records": "integer|null", "lag_ms": "integer|null",
+   "offsets_age_ms": "integer|null"}],
  "partitions": [{"topic": "string", "partition": "integer", "start_offset": "integer",
    "end_offset": "integer", "lag_records": "integer|null", "lag_ms": "integer|null",
    "silent_ms": "integer", "missed_offsets": "integer", "needs_verify": "boolean",
-   "stop_reason": "string|null"}]})",
+   "stop_reason": "string|null", "kept_end": "integer|null", "offsets_age_ms": "integer|null"}],
+ "omissions": [{"name": "string", "text": "string", "is_fault": "boolean"}]})",
       .also = {"list", "lag", "describe"},
       .run = [options](const Context& context) { return ShowMirrors(context, *options); }};
 }
@@ -150,7 +171,7 @@ Command MirrorOffsetsRow() {
                          .target = group.get(),
                          .help = "The consumer group",
                          .required = true}},
-          .options = {TopicsOption(options.get())},
+          .options = {TopicsOption(options.get()), ExcludeOption(options.get())},
           .examples = {{"For Kafka's tool", "jangada mirror offsets billing >billing.csv"}},
           .run = [options, group](const Context& context) {
             return PrintOffsetsForKafka(context, *options, *group);

@@ -8,6 +8,7 @@
 #include "client/cli/output/json_values.h"
 #include "client/cli/parser/values.h"
 #include "client/mirror/verifier.h"
+#include "server/cluster/mirror_steps.h"
 
 namespace jangada::client {
 namespace {
@@ -27,7 +28,10 @@ struct VerifyReport {
     if (found.first_difference >= 0) {
       differences.push_back(name + " at offset " + std::to_string(found.first_difference) + ": " +
                             found.difference);
+    } else if (!copy.stop_reason().empty() && copy.end_offset() < one.source_end) {
+      differences.push_back(name + " has stopped: " + copy.stop_reason());
     }
+    if (copy.kept_end() > 0) notes.push_back(mirror::KeptRecords(name, copy.kept_end()));
     if (copy.start_offset() > one.source_start) {
       notes.push_back(name + " begins at " + std::to_string(copy.start_offset()) +
                       " here, and at " + std::to_string(one.source_start) + " at the source");
@@ -50,7 +54,10 @@ std::map<std::string, mirror::MirroredTopic> Comparable(const v1::DescribeMirror
   std::set<std::string> here;
   for (const mirror::MirroredTopic& topic : mirrors.topics()) {
     here.insert(topic.name());
-    if (!topic.is_mirror()) {
+    if (!topic.is_mirror() && cluster.topics.contains(topic.name()) &&
+        !mirror::HasSource(topic, cluster)) {
+      report.differences.push_back(topic.name() + " is not mirrored here");
+    } else if (!topic.is_mirror()) {
       report.notes.push_back(topic.name() + " was promoted, and is left out");
     } else if (!mirror::HasSource(topic, cluster)) {
       report.differences.push_back(topic.name() +
@@ -69,6 +76,34 @@ std::map<std::string, mirror::MirroredTopic> Comparable(const v1::DescribeMirror
     if (!here.contains(name)) report.differences.push_back(name + " is not mirrored here");
   }
   return comparable;
+}
+
+/// Only the settings that this cluster takes: the processes name the others.
+Status CompareSettings(const mirror::Target& target, mirror::Source& source,
+                       const std::map<std::string, mirror::MirroredTopic>& topics,
+                       VerifyReport& report) {
+  std::vector<std::string> names;
+  names.reserve(topics.size());
+  for (const auto& [name, topic] : topics) names.push_back(name);
+  TRY_ASSIGN(const auto settings, source.SettingsOf(names));
+  TRY_ASSIGN(const TopicsView view, target.client.DescribeTopics({}, target.timeout_ms));
+  for (const TopicView& topic : view.topics) {
+    if (!topics.contains(topic.name)) continue;
+    const Result<mirror::Settings>& of_source = settings.at(topic.name);
+    if (!of_source.ok() || topic.configs_hidden) {
+      report.notes.push_back("the settings of " + topic.name +
+                             " cannot be read, and are not compared");
+      continue;
+    }
+    server::TopicInfo copy;
+    copy.configs = topic.configs;
+    for (const auto& [key, value] :
+         server::SettingChanges(copy, server::SortSourceSettings(*of_source).taken)) {
+      report.differences.push_back(topic.name + " has another " + key +
+                                   " than the source, which has " + value.value_or("the default"));
+    }
+  }
+  return {};
 }
 
 Status PrintVerified(const Context& context, const VerifyReport& report) {
@@ -91,8 +126,8 @@ Status PrintVerified(const Context& context, const VerifyReport& report) {
   TRY(context.output.Print(text));
   if (is_equal) return {};
   return Error{ErrorCode::kFailedPrecondition,
-               "the copy and its source differ; delete a topic whose records differ, to have it "
-               "copied again"};
+               "the copy and its source differ; see `jangada mirror status`. If records differ and "
+               "the source's are right, delete the copy to have it copied again"};
 }
 
 Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
@@ -105,6 +140,9 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
   TRY_ASSIGN(const std::set<std::string> compacted, setup.target.CompactedTopics());
   VerifyReport report;
   const auto topics = Comparable(mirrors, cluster, report);
+  TRY(CompareSettings(setup.target, source, topics, report));
+  for (const mirror::Omission& one : OmissionsOf(mirrors))
+    (one.is_fault ? report.differences : report.notes).push_back(one.text);
   int64_t total = 0;
   int64_t done = 0;
   for (const v1::MirrorPartition& copy : mirrors.partitions()) {
@@ -152,8 +190,11 @@ Command MirrorVerifyRow() {
           .more =
               "It compares offsets, keys, values, headers and timestamps up to where each copy "
               "ends, and may run "
-              "while the source is in use. Of a compacted topic the last value of each key counts.",
-          .options = {SourceOption(options.get()), TopicsOption(options.get())},
+              "while the source is in use. Of a compacted topic the last value of each key counts. "
+              "It also fails for a setting that differs, a partition that has stopped, and a topic "
+              "or a group that is not copied.",
+          .options = {SourceOption(options.get()), TopicsOption(options.get()),
+                      ExcludeOption(options.get())},
           .examples = {{"Before the cut-over",
                         "jangada mirror verify --source kafka.properties --topics '.*'"}},
           .json = R"({"equal": "boolean", "records": "integer", "differences": ["string"],

@@ -54,7 +54,8 @@ CommittedPiece CommittedOf(const server::kafka::FetchResponse::Partition& fetche
   CommittedPiece piece{.batches = {},
                        .next_offset = offset,
                        .start_offset = fetched.log_start_offset,
-                       .high_watermark = fetched.high_watermark};
+                       .high_watermark = fetched.high_watermark,
+                       .stable_end = fetched.last_stable_offset};
   if (!fetched.records || fetched.records->parts.empty()) return piece;
   const Bytes& all = fetched.records->parts.front();
   Aborts aborts(fetched.aborted_transactions.value_or(std::vector<AbortedTransaction>()));

@@ -22,6 +22,7 @@ struct CommittedPiece {
   std::string obstacle = {};
   int64_t start_offset = 0;
   int64_t high_watermark = 0;
+  int64_t stable_end = 0;  // before the oldest open transaction
 };
 
 CommittedPiece CommittedOf(const server::kafka::FetchResponse::Partition& fetched, int64_t offset);

@@ -12,7 +12,7 @@
 namespace jangada::client::mirror {
 
 struct GroupPosition {
-  int64_t offset = -1;
+  int64_t offset = -1;  // at the source, -1 is a queue that has not begun in the partition
   std::string metadata = {};
   // These two are not compared.
   bool is_mirrored = false;  // here: a mirror has written it, and no consumer
@@ -27,20 +27,31 @@ using Positions = std::map<TopicPartition, GroupPosition>;
 
 struct SourceGroup {
   std::string name;
-  bool is_queue = false;     // a share group; its positions are start offsets
-  bool has_members = false;  // false also before Kafka 2.6, which does not say
+  bool is_queue = false;  // a share group; its positions are start offsets
+  bool has_members = false;
   Positions positions = {};
+  std::string start_rule = {};  // a queue's share.auto.offset.reset; empty: it may not be read
   friend bool operator==(const SourceGroup&, const SourceGroup&) = default;
+};
+
+struct UnreadGroup {
+  std::string name;  // empty: a broker has not listed its groups
+  Error error;       // it names the group too
 };
 
 struct SourceGroups {
   std::vector<SourceGroup> groups;  // by name
-  std::vector<Error> unread;        // groups or brokers that did not answer, with their names
+  std::vector<UnreadGroup> unread;
 };
 
 /// The groups that match `names` and have a position in one of the topics of `cluster`. With
 /// `stable`, a group whose offsets an open transaction may still change is unread.
 SourceGroups ReadGroups(Source& source, const SourceCluster& cluster, const NamePattern& names,
                         bool stable);
+
+/// The offsets of one consumer group, from its coordinator. A list may miss a group whose
+/// coordinator is changing, so only this proves that its offsets were deleted.
+Result<Positions> ReadOffsetsOf(Source& source, const SourceCluster& cluster,
+                                const std::string& group);
 
 }  // namespace jangada::client::mirror

@@ -11,7 +11,6 @@
 
 #include "base/coding.h"
 #include "base/invalid.h"
-#include "base/x509.h"
 
 namespace jangada::client::mirror {
 namespace {
@@ -19,11 +18,6 @@ namespace {
 constexpr std::string_view kJksMagic = "\xfe\xed\xfe\xed";
 constexpr char kDerSequence = 0x30;
 constexpr std::string_view kPemDashes = "-----";
-
-struct KeyStore {
-  x509::Certificates certificates;
-  x509::PrivateKey key = {};
-};
 
 using Bio = std::unique_ptr<BIO, decltype(&BIO_free)>;
 
@@ -111,7 +105,7 @@ Result<KeyStore> ReadPem(const std::string& text, const std::string& name, std::
   return store;
 }
 
-/// Adds what the property holds or names. The content says which format it is.
+/// Adds what the property holds or names.
 Status AddToStore(const Properties& properties, const char* key, const char* password_key,
                   KeyStore& store) {
   const std::string value = FirstOf(properties, {key});
@@ -119,12 +113,8 @@ Status AddToStore(const Properties& properties, const char* key, const char* pas
   const bool is_file = std::string_view(key).ends_with(".location");
   const std::string name = is_file ? value : key;
   TRY_ASSIGN(const std::string bytes, is_file ? x509::ReadFile(value) : WithLineEnds(value));
-  const bool is_der =
-      bytes.starts_with(kDerSequence) && bytes.find(kPemDashes) == std::string::npos;
-  TRY_ASSIGN(const KeyStore read,
-             bytes.starts_with(kJksMagic) ? ReadJks(bytes, name)
-             : is_der ? ReadPkcs12(bytes, name, FirstOf(properties, {password_key}))
-                      : ReadPem(bytes, name, FirstOf(properties, {"ssl.key.password"})));
+  TRY_ASSIGN(const KeyStore read, ReadKeyStore(bytes, name, FirstOf(properties, {password_key}),
+                                               FirstOf(properties, {"ssl.key.password"})));
   if (read.certificates.empty() && read.key == nullptr) {
     return Invalid(name + " holds no certificate that can be read; check " + password_key);
   }
@@ -157,6 +147,14 @@ Status UseClientCertificate(const Properties& properties, SSL_CTX* context) {
 }
 
 }  // namespace
+
+Result<KeyStore> ReadKeyStore(const std::string& bytes, const std::string& name,
+                              const std::string& store_password, const std::string& key_password) {
+  if (bytes.starts_with(kJksMagic)) return ReadJks(bytes, name);
+  const bool is_der =
+      bytes.starts_with(kDerSequence) && bytes.find(kPemDashes) == std::string::npos;
+  return is_der ? ReadPkcs12(bytes, name, store_password) : ReadPem(bytes, name, key_password);
+}
 
 Result<std::shared_ptr<ssl_ctx_st>> MakeSourceTls(const Properties& properties) {
   std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 namespace jangada::client::mirror {
@@ -14,8 +15,14 @@ std::string_view WithoutLeadingBlanks(std::string_view text) {
   return text.substr(std::min(text.find_first_not_of(kPropertyBlanks), text.size()));
 }
 
+using Keys = std::set<std::string_view>;
+
+std::string_view KeyOf(std::string_view line) {
+  return line.substr(0, line.find_first_of("=: \t\f"));
+}
+
 /// Without comments, and with continued lines joined.
-std::vector<std::string> LogicalLines(std::string_view text) {
+std::vector<std::string> LogicalLines(std::string_view text, const Keys& literal) {
   std::vector<std::string> lines;
   bool continues = false;
   while (!text.empty()) {
@@ -25,7 +32,7 @@ std::vector<std::string> LogicalLines(std::string_view text) {
     if (!continues && (line.empty() || line.starts_with('#') || line.starts_with('!'))) continue;
     if (!continues) lines.emplace_back();
     const size_t backslashes = line.size() - (line.find_last_not_of('\\') + 1);
-    continues = backslashes % 2 == 1;
+    continues = backslashes % 2 == 1 && (continues || !literal.contains(KeyOf(line)));
     if (continues) line.remove_suffix(1);
     lines.back() += line;
   }
@@ -85,19 +92,29 @@ std::string TakeJaasToken(std::string_view& rest) {
   return text;
 }
 
+/// In the values of the keys `literal`, a backslash stands for itself.
+Properties ParseLines(std::string_view text, const Keys& literal) {
+  Properties properties;
+  for (const std::string& line : LogicalLines(text, literal)) {
+    const std::string_view key = KeyOf(line);
+    std::string_view value = WithoutLeadingBlanks(std::string_view(line).substr(key.size()));
+    if (value.starts_with('=') || value.starts_with(':')) value.remove_prefix(1);
+    value = WithoutLeadingBlanks(value);
+    value = value.substr(0, value.find_last_not_of(kPropertyBlanks) + 1);
+    properties[std::string(key)] = literal.contains(key) ? std::string(value) : Unescaped(value);
+  }
+  return properties;
+}
+
 }  // namespace
 
 Properties ParseProperties(std::string_view text) {
-  Properties properties;
-  for (const std::string& line : LogicalLines(text)) {
-    const size_t key_end = std::min(line.find_first_of("=: \t\f"), line.size());
-    std::string_view value = WithoutLeadingBlanks(std::string_view(line).substr(key_end));
-    if (value.starts_with('=') || value.starts_with(':')) value.remove_prefix(1);
-    value = WithoutLeadingBlanks(value);
-    properties[line.substr(0, key_end)] =
-        Unescaped(value.substr(0, value.find_last_not_of(kPropertyBlanks) + 1));
-  }
-  return properties;
+  Keys literal = {"sasl.username", "sasl.password", "ssl.ca.location", "ssl.certificate.location",
+                  "ssl.key.location"};
+  const bool is_of_librdkafka = std::ranges::any_of(
+      ParseLines(text, literal), [&](const auto& one) { return literal.contains(one.first); });
+  if (is_of_librdkafka) literal.insert({"ssl.key.password", "ssl.keystore.password"});
+  return ParseLines(text, literal);
 }
 
 std::string FirstOf(const Properties& properties, std::initializer_list<const char*> keys) {

@@ -13,6 +13,7 @@ using Properties = std::map<std::string, std::string>;
 
 /// As java.util.Properties reads them: comments, continued lines, escapes, and `=`, `:` or a blank
 /// behind the key. Blanks around a value are dropped, as Kafka does.
+/// librdkafka knows no escapes, so its user names, passwords and paths are taken as they are.
 Properties ParseProperties(std::string_view text);
 
 /// The value of the first of these keys that is there; else empty.

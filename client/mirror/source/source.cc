@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/cluster/topic_config.h"
 #include "server/kafka/protocol/messages/02_list_offsets.h"
 #include "server/kafka/protocol/messages/03_metadata.h"
 
@@ -48,27 +47,7 @@ auto& LastTopic(auto& topics, const std::string& name) {
   return topics.back();
 }
 
-/// False for a setting that does not exist here.
-bool DiffersFromOurDefault(const std::string& name, const std::string& value) {
-  static const std::vector<server::TopicConfigRow> kDefaults = server::DescribeTopicConfig({});
-  const auto ours = std::ranges::find(kDefaults, name, &server::TopicConfigRow::name);
-  return ours != kDefaults.end() && ours->default_value != value;
-}
-
 }  // namespace
-
-Settings SettingsToCopy(const std::vector<kafka::DescribeConfigsResponse::Config>& configs) {
-  Settings settings;
-  for (const auto& config : configs) {
-    if (!config.value) continue;
-    // The origin alone cannot decide: Kafka calls retention.ms a default even where the broker sets
-    // log.retention.hours, and its defaults change between versions.
-    const bool is_set = config.source != kafka::ConfigSource::kDefault;
-    if (is_set || DiffersFromOurDefault(config.name, *config.value))
-      settings[config.name] = *config.value;
-  }
-  return settings;
-}
 
 Result<SourceCluster> Source::Describe(const NamePattern& topics) {
   std::vector<HostPort> addresses = options_.bootstrap;
@@ -109,6 +88,21 @@ Result<SourceConnection*> Source::Broker(int32_t id) {
   }
   TRY(connection->Connect());
   return connection.get();
+}
+
+Result<std::set<std::string>> Source::Hidden(const std::vector<std::string>& topics) {
+  std::set<std::string> hidden;
+  if (topics.empty()) return hidden;
+  kafka::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  auto& named = request.topics.emplace();
+  for (const std::string& topic : topics) named.emplace_back().name = topic;
+  TRY_ASSIGN(const auto metadata, AnyBroker().Call(request, kMetadataVersions));
+  for (const auto& topic : metadata.topics) {
+    if (topic.name && topic.error_code == kafka::Code::kTopicAuthorizationFailed)
+      hidden.insert(*topic.name);
+  }
+  return hidden;
 }
 
 Result<std::map<std::string, Result<Settings>>> Source::SettingsOf(
@@ -220,6 +214,20 @@ std::vector<Result<CommittedPiece>> Source::Fetch(const std::vector<SourcePlace>
     }
   }
   return pieces;
+}
+
+size_t FirstOfNextFetch(const std::vector<SourcePlace>& places,
+                        const std::vector<Result<CommittedPiece>>& pieces) {
+  size_t last_served = 0;
+  for (size_t i = 1; i < places.size(); ++i) {
+    if (!pieces[i].ok()) continue;
+    if (pieces[i]->next_offset > places[i].offset) {
+      last_served = i;
+    } else if (places[i].offset < pieces[i]->stable_end) {
+      return i;
+    }
+  }
+  return last_served + 1 < places.size() ? last_served + 1 : 0;
 }
 
 std::vector<SourcePlace> PlacesOf(const SourceCluster& cluster) {

@@ -6,14 +6,15 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "client/mirror/name_pattern.h"
 #include "client/mirror/source/committed.h"
 #include "client/mirror/source/connection.h"
+#include "client/mirror/source/settings.h"
 #include "jangada/cluster.h"
-#include "server/kafka/protocol/messages/32_describe_configs.h"
 
 namespace jangada::client::mirror {
 
@@ -32,6 +33,11 @@ struct SourceCluster {
   std::string id;
   std::map<int32_t, HostPort> brokers;
   std::map<std::string, SourceTopic> topics;  // without the cluster's own
+
+  bool Has(const std::string& topic, const Uuid& topic_id) const {
+    const auto found = topics.find(topic);
+    return found != topics.end() && found->second.id == topic_id;
+  }
 };
 
 /// A request names the leader's epoch and the topic's id, so the broker refuses it once either has
@@ -44,8 +50,6 @@ struct SourcePlace {
 };
 
 enum class Bound : uint8_t { kStart, kStableEnd, kEnd };
-
-using Settings = std::map<std::string, std::string>;
 
 struct FetchLimits {
   int32_t max_bytes = 0;
@@ -66,6 +70,8 @@ class Source {
   /// The one that has answered Describe. REQUIRES: that has succeeded.
   SourceConnection& AnyBroker() { return *any_; }
 
+  /// Those of `topics` that the source's ACLs hide, so that they look deleted.
+  Result<std::set<std::string>> Hidden(const std::vector<std::string>& topics);
   /// The SettingsToCopy of each topic.
   Result<std::map<std::string, Result<Settings>>> SettingsOf(
       const std::vector<std::string>& topics);
@@ -84,9 +90,11 @@ class Source {
   size_t turn_ = 0;  // of the addresses that Describe tries
 };
 
-/// What a copy must set to behave like a topic with these `configs`: all that is set on the topic
-/// or on its brokers, and the source's defaults that differ from ours.
-Settings SettingsToCopy(const std::vector<kafka::DescribeConfigsResponse::Config>& configs);
+/// The index of the place that the next fetch must name first. A broker sends a batch above the
+/// partition's limit only to the first partition that has records, and nothing to the last ones
+/// once its answer is full. So it is the first that got none of its records.
+size_t FirstOfNextFetch(const std::vector<SourcePlace>& places,
+                        const std::vector<Result<CommittedPiece>>& pieces);
 
 /// All partitions of the cluster's topics.
 std::vector<SourcePlace> PlacesOf(const SourceCluster& cluster);

@@ -36,6 +36,9 @@ spec:
             - run
             - --source=/etc/jangada-source/source.properties
             - {{ printf "--topics=%s" (.Values.mirror.topics | default ".*") | quote }}
+            {{- with .Values.mirror.exclude }}
+            - {{ printf "--exclude=%s" . | quote }}
+            {{- end }}
             - {{ printf "--groups=%s" (hasKey .Values.mirror "groups" | ternary .Values.mirror.groups ".*") | quote }}
           {{- with .Values.mirror.resources }}
           resources: {{ toJson . }}

@@ -14,6 +14,9 @@ function stateOf(copy) {
     return state("warning", "silent", `No process has mirrored it for ${duration(copy.silent_ms)}.`);
   }
   if (copy.needs_verify) return state("warning", "unverified", "It may lack tombstones: run jangada mirror verify.");
+  if (Number(copy.kept_end) > 0) {
+    return state("warning", "mirroring", `It keeps the records below offset ${copy.kept_end}, which the source lacks.`);
+  }
   if (Number(copy.skipped_offsets) > 0) {
     return state("warning", "mirroring", `The source deleted ${plural(copy.skipped_offsets, "offset")} too early.`);
   }

@@ -128,7 +128,11 @@ const RpcRule kRules[] = {
        Topic(kWrite, "topic")}, {},
       {"topic", "topic", /*routine=*/true}},
   {"Mirror/Import", kNotOffered, {Topic(kAlter, "partitions.topic"), Topic(kWrite, "partitions.topic")}},
-  {"Mirror/DescribeMirrors", kOffered, {}, {Topics("topics.name"), Topics("partitions.topic")}},
+  // A report also names the topics that the process has no rights to.
+  {"Mirror/ReportProcess", kNotOffered, {AnyTopic(kAlter)}},
+  {"Mirror/DescribeMirrors", kOffered, {},
+      {Topics("topics.name"), Topics("partitions.topic"), Topics("processes.topics.name"),
+       Groups("processes.groups.name")}},
   {"Mirror/Promote", kNotOffered, {Topic(kAlter, "topic")}, {}, {"topic", "topic"}},
   {"Mirror/Demote", kNotOffered, {Topic(kAlter, "topic")}, {}, {"topic", "topic"}},
 
@@ -166,7 +170,8 @@ const RpcRule kRules[] = {
        Topics("transactions.partitions.topic"), Topics("cleanings.topic", kMaskTopic),
        Ids("cleanings.transactional_id", kClearId), Topics("awaiting_compaction.topic"),
        Groups("group_stalls.group"), Topics("group_stalls.topic", kMaskTopic),
-       Groups("queues.queue"), Topics("queues.topic", kMaskTopic), Topics("mirrors.topic")}},
+       Groups("queues.queue"), Topics("queues.topic", kMaskTopic), Topics("mirrors.topic"),
+       Topics("mirror_processes.topics.name"), Groups("mirror_processes.groups.name")}},
 
   {"Maintenance/SetDrained", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
   {"Maintenance/CheckStop", kNotOffered, {Cluster(kDescribe), EveryTopic(kDescribe)}},

@@ -165,6 +165,8 @@ class StatusService {
       group.set_beyond_end_records(stats.beyond_end_records);
     }
     AddTopicsAwaitingCompaction(*broker_.metadata(), *report);
+    for (const MirrorProcess& process : broker_.mirrors().processes().ListRunning(broker_.DateMs()))
+      WriteMirrorProcess(process, report->add_mirror_processes());
     if (report->has_thread_hung_for_ms()) return done();
     const bool with_traffic = request.with_traffic();
     AddWhatShardsLead(report, [this, with_traffic, report, done = std::move(done)]() mutable {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/gather.h"
-#include "server/reports/mirror_report.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -47,7 +46,7 @@ std::vector<int> MirrorLeaders::ImportElsewhere(const v1::ImportRequest& request
 }
 
 void MirrorLeaders::DescribeElsewhere(const v1::DescribeMirrorsRequest& request,
-                                      Callback<std::vector<MirrorView>> done) const {
+                                      Callback<v1::DescribeMirrorsResponse> done) const {
   using Described = Result<v1::DescribeMirrorsResponse>;
   std::vector<std::shared_ptr<Peer>> peers;
   const ClusterMetadataPtr metadata = forwarding_.broker_.metadata();
@@ -59,13 +58,13 @@ void MirrorLeaders::DescribeElsewhere(const v1::DescribeMirrorsRequest& request,
   const CallScope once = OneAttempt(scope_);
   std::vector<Callback<Described>> replies = Gather<Described>(
       peers.size(), [done = std::move(done)](const std::vector<Described>& answers) mutable {
-        std::vector<MirrorView> views;
+        v1::DescribeMirrorsResponse all;
         for (const Described& answer : answers) {
           if (!answer.ok()) continue;
-          for (const auto& partition : answer->partitions())
-            views.push_back(ReadMirrorView(partition));
+          all.mutable_partitions()->MergeFrom(answer->partitions());
+          all.mutable_processes()->MergeFrom(answer->processes());
         }
-        done(std::move(views));
+        done(std::move(all));
       });
   for (size_t i = 0; i < peers.size(); ++i) {
     Forward<MirrorAsync, v1::DescribeMirrorsRequest, v1::DescribeMirrorsResponse>(

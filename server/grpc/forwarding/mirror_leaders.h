@@ -22,9 +22,10 @@ class MirrorLeaders {
   using Answer = std::function<void(int place, Result<v1::ImportResponse::Partition>)>;
   std::vector<int> ImportElsewhere(const v1::ImportRequest& request, const Answer& answer) const;
 
-  /// The partitions of `topics` (none: all) that the other nodes lead, as far as they answer.
+  /// The partitions that the other nodes lead and the processes that report to them, as far as they
+  /// answer.
   void DescribeElsewhere(const v1::DescribeMirrorsRequest& request,
-                         Callback<std::vector<MirrorView>> done) const;
+                         Callback<v1::DescribeMirrorsResponse> done) const;
 
  private:
   ForwardingBroker& forwarding_;

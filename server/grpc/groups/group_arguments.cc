@@ -66,7 +66,8 @@ Result<std::vector<OffsetToCommit>> OffsetsFrom(
   std::vector<OffsetToCommit> out;
   for (const v1::GroupOffset& offset : offsets) {
     TRY(CheckWhere(offset.topic(), offset.partition()));
-    if (offset.offset() < 0) {
+    const bool is_deleted_at_source = offset.is_mirrored() && offset.offset() == -1;
+    if (offset.offset() < 0 && !is_deleted_at_source) {
       return Invalid("offset is " + std::to_string(offset.offset()) + ": it must be 0 or more.");
     }
     TRY_ASSIGN(const Uuid topic_id, TopicIdFrom(offset.topic_id()));

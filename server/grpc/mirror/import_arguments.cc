@@ -24,6 +24,9 @@ SourceReport SourceReportFrom(const v1::ImportRequest::Report& in) {
   if (in.has_complete_ago_ms()) {
     report.complete_ago_ms = std::clamp<int64_t>(in.complete_ago_ms(), 0, kLongestReportedMs);
   }
+  if (in.has_offsets_ago_ms()) {
+    report.offsets_ago_ms = std::clamp<int64_t>(in.offsets_ago_ms(), 0, kLongestReportedMs);
+  }
   return report;
 }
 
@@ -64,6 +67,7 @@ Result<ImportRequest> ImportFrom(const v1::ImportRequest::Partition& asked) {
   import.expected_end = asked.expected_end();
   import.end_offset = asked.end_offset();
   import.start_offset = asked.start_offset();
+  import.kept_end = std::min(asked.kept_end(), kGreatestImportedOffset);
   TRY(AddImportedBatches(asked.batches(), &import));
   return import;
 }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/cut_text.h"
 #include "base/gather.h"
 #include "base/invalid.h"
 #include "base/latch.h"
@@ -17,6 +18,7 @@
 #include "server/broker/partition_share.h"
 #include "server/cluster/mirror_steps.h"
 #include "server/cluster/topic_config.h"
+#include "server/diagnosis/mirror_processes.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/mirror_leaders.h"
 #include "server/grpc/log/produce_admission.h"
@@ -154,6 +156,31 @@ void ServeImport(UnaryCall* call, const v1::ImportRequest* request, v1::ImportRe
   AdmitProduce(call, bytes, [=](int32_t) { ImportAll(call, request, bytes, response); });
 }
 
+// ---- ReportProcess ----
+
+std::vector<MirrorProcess::Omission> OmissionsFrom(
+    const google::protobuf::RepeatedPtrField<v1::MirrorProcess::Omission>& reported) {
+  constexpr size_t kMostOmissionBytes = 1024;
+  std::vector<MirrorProcess::Omission> omissions;
+  for (const v1::MirrorProcess::Omission& one : reported) {
+    omissions.push_back({CutText(one.name(), kMostOmissionBytes),
+                         CutText(one.text(), kMostOmissionBytes), one.is_fault()});
+  }
+  return omissions;
+}
+
+void ServeReportProcess(UnaryCall* call, const v1::ReportProcessRequest* request,
+                        v1::ReportProcessResponse*) {
+  const v1::MirrorProcess& process = request->process();
+  if (std::max(process.topics_size(), process.groups_size()) > diagnosis::kMostOmissions) {
+    return call->Fail(Invalid("A report names at most 50 topics and 50 groups."));
+  }
+  const Status noted = call->broker().mirrors().processes().Note(
+      {process.id(), OmissionsFrom(process.topics()), OmissionsFrom(process.groups())},
+      call->broker().DateMs());
+  if (call->Passes(noted)) call->Answer();
+}
+
 // ---- DescribeMirrors ----
 
 /// A leader that was replaced without knowing it may have answered too.
@@ -202,14 +229,26 @@ void ServeDescribeMirrors(UnaryCall* call, const v1::DescribeMirrorsRequest* req
     return call->Fail({ErrorCode::kUnavailable,
                        "This node has not heard from the cluster's controller; try again."});
   }
+  const auto processes = std::make_shared<std::vector<v1::MirrorProcess>>();
+  for (const MirrorProcess& one :
+       call->broker().mirrors().processes().List(call->broker().DateMs()))
+    WriteMirrorProcess(one, &processes->emplace_back());
   auto replies =
       Gather<Views>(2, call->ContinueWith<std::vector<Views>>([=](std::vector<Views> parts) {
         std::ranges::move(parts.back(), std::back_inserter(parts.front()));
         FillMirrors(*request, *call->broker().metadata(), std::move(parts.front()), response);
+        for (v1::MirrorProcess& one : diagnosis::LastReports(std::move(*processes)))
+          *response->add_processes() = std::move(one);
         call->Answer();
       }));
   MirrorLeaders(call->forwarding(), call->scope())
-      .DescribeElsewhere(*request, std::move(replies[0]));
+      .DescribeElsewhere(*request, [processes, reply = std::move(replies[0])](
+                                       const v1::DescribeMirrorsResponse& others) mutable {
+        std::ranges::copy(others.processes(), std::back_inserter(*processes));
+        Views views;
+        std::ranges::transform(others.partitions(), std::back_inserter(views), ReadMirrorView);
+        reply(std::move(views));
+      });
   call->broker().mirrors().DescribeHere(std::move(replies[1]));
 }
 
@@ -234,6 +273,7 @@ void AddMirrorService(Router& router) {
   router.AddService<v1::Mirror>();
   router.AddUnary(ServeFollow);
   router.AddUnary(ServeImport);
+  router.AddUnary(ServeReportProcess);
   router.AddUnary(ServeDescribeMirrors);
   router.AddUnary(ServePromote);
   router.AddUnary(ServeDemote);

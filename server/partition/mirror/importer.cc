@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/cluster/feature_level.h"
 #include "server/partition/holes.h"
 
 namespace jangada::server {
@@ -29,12 +30,15 @@ Error ImportInterrupted() {
 
 void Importer::Import(ImportRequest request, Done done) {
   if (const Status may = CheckMayImport(request); !may.ok()) return done(may.error());
-  if (request.report && !request.report->stop_reason.empty()) NoteReport(*request.report);
+  if (request.report && !request.report->stop_reason.empty())
+    NoteReport(*request.report, core_.context().DateMs());
   if (request.verified_end > 0) return NoteVerified(request.verified_end, std::move(done));
   if (request.expected_end != core_.replica().next_offset()) {
     return done(ImportResult{.accepted = false, .state = View()});
   }
   if (const Status noted = NoteMissedTombstones(request); !noted.ok()) return done(noted.error());
+  if (const Status noted = NoteKeptRecords(request.kept_end); !noted.ok())
+    return done(noted.error());
   Append(std::move(request), std::move(done));
 }
 
@@ -118,15 +122,16 @@ void Importer::Append(ImportRequest request, Done done) {
 
 void Importer::OnAppended(const ImportRequest& request, int64_t asked_ms, Done done) {
   const int64_t start = std::min(request.start_offset, state_.high_watermark());
-  if (request.expected_end > 0 && start > request.expected_end) {
+  const int64_t source_start = std::max(start, std::min(request.kept_end, state_.high_watermark()));
+  if (request.expected_end > 0 && source_start > request.expected_end) {
     log::Warn(
         "the source deleted offsets before they were mirrored topic={} partition={} from={} to={}",
-        core_.where().topic, core_.where().partition, request.expected_end, start);
-    skipped_offsets_ = View().skipped_offsets + start - request.expected_end;
+        core_.where().topic, core_.where().partition, request.expected_end, source_start);
+    skipped_offsets_ = View().skipped_offsets + source_start - request.expected_end;
     skipped_us_ = core_.executor().NowUs();
   }
   if (request.report) {
-    NoteReport(*request.report);
+    NoteReport(*request.report, asked_ms);
     if (request.report->complete_ago_ms && state_.high_watermark() >= request.end_offset) {
       NoteComplete(asked_ms - *request.report->complete_ago_ms);
     }
@@ -139,6 +144,21 @@ void Importer::OnAppended(const ImportRequest& request, int64_t asked_ms, Done d
     if (!trimmed.ok() || lifetime.has_ended()) return done(ImportInterrupted());
     done(ImportResult{.accepted = true, .state = View()});
   });
+}
+
+// ---- records that the source may have lost ----
+
+/// The doubt is logged before any new record. Once the source and the copy share records again, a
+/// mirroring process that starts could not tell the loss from a trim.
+Status Importer::NoteKeptRecords(int64_t end) {
+  if (end <= std::max(state_.mirror().kept_end, state_.log_start_offset()) ||
+      core_.options().feature_level() < kKeptRecordsFeatureLevel) {
+    return {};
+  }
+  log::Warn("the mirror keeps records that its source lacks topic={} partition={} from={} to={}",
+            core_.where().topic, core_.where().partition, state_.log_start_offset(), end);
+  return core_.replica().TryAppend(raft::EntryType::kCommand, EncodeCommand(KeepRecords{end}), 0,
+                                   [](const Result<Proposed>&) {});
 }
 
 // ---- tombstones that the source has removed ----
@@ -190,14 +210,18 @@ void Importer::NoteVerified(int64_t verified_end, Done done) {
 
 // ---- what can be seen ----
 
-void Importer::NoteReport(const SourceReport& report) {
+void Importer::NoteReport(const SourceReport& report, int64_t heard_ms) {
   heard_us_ = core_.executor().NowUs();
   stop_reason_ = report.stop_reason;
   if (stop_reason_.empty()) source_end_offset_ = report.source_end_offset;
+  if (report.offsets_ago_ms) offsets_ms_ = std::max(offsets_ms_, heard_ms - *report.offsets_ago_ms);
 }
 
 MirrorView Importer::View() const {
   const int64_t now_us = core_.executor().NowUs();
+  const auto age_of = [this](int64_t date_ms) {
+    return date_ms < 0 ? -1 : std::max<int64_t>(core_.context().DateMs() - date_ms, 0);
+  };
   MirrorView view{
       .topic = core_.where().topic,
       .partition = core_.where().partition,
@@ -209,13 +233,16 @@ MirrorView Importer::View() const {
       .silent_ms = (now_us - heard_us_) / 1000,
       .stop_reason = stop_reason_,
       .skipped_offsets = now_us - skipped_us_ < kRememberSkippedUs ? skipped_offsets_ : 0,
-      .needs_verify = state_.mirror().last.unverified_end > 0};
+      .needs_verify = state_.mirror().last.unverified_end > 0,
+      .kept_end = state_.mirror().kept_end,
+      .offsets_age_ms = age_of(offsets_ms_),
+      .complete_ago_ms = age_of(complete_ms_)};
   if (source_end_offset_ >= 0) {
     view.lag_records = std::max<int64_t>(source_end_offset_ - view.end_offset, 0);
   }
   const int64_t date_ms =
       complete_ms_ >= 0 ? complete_ms_ : state_.latest_peak().value_or(TimePeak()).timestamp_ms;
-  if (date_ms >= 0) view.lag_ms = std::max<int64_t>(core_.context().DateMs() - date_ms, 0);
+  view.lag_ms = age_of(date_ms);
   if (view.lag_records == 0 && view.silent_ms < kFreshReportMs && stop_reason_.empty()) {
     view.lag_ms = 0;
   }

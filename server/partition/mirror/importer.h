@@ -32,10 +32,11 @@ class Importer {
   /// The date up to which the copy is known to be complete; -1: there is none.
   int64_t CompleteMs() const;
   Status NoteMissedTombstones(const ImportRequest& request);
+  Status NoteKeptRecords(int64_t end);
   std::vector<raft::Entry> EntriesOf(const ImportRequest& request) const;
   void Append(ImportRequest request, Done done);
   void OnAppended(const ImportRequest& request, int64_t asked_ms, Done done);
-  void NoteReport(const SourceReport& report);
+  void NoteReport(const SourceReport& report, int64_t heard_ms);
   void NoteComplete(int64_t date_ms);
   void NoteVerified(int64_t verified_end, Done done);
 
@@ -50,6 +51,7 @@ class Importer {
   int64_t heard_us_ = core_.executor().NowUs();
   int64_t source_end_offset_ = -1;
   int64_t complete_ms_ = -1;
+  int64_t offsets_ms_ = -1;  // the date of the groups' offsets
   std::string stop_reason_;
   int64_t skipped_offsets_ = 0;
   int64_t skipped_us_ = 0;

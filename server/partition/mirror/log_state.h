@@ -1,5 +1,5 @@
-// What the log of a partition says about mirroring: a part of PartitionState, and the command that
-// changes it. From kMirrorFeatureLevel on. Never changes silently:
+// What the log of a partition says about mirroring: a part of PartitionState, and the commands that
+// change it. From kMirrorFeatureLevel on. Never changes silently:
 // docs/internals/storage-format.md. Plain values.
 #pragma once
 
@@ -20,12 +20,23 @@ struct MirrorCommand {
   friend bool operator==(const MirrorCommand&, const MirrorCommand&) = default;
 };
 
+/// The source may have lost the records below `end`, so the copy keeps them. From
+/// kKeptRecordsFeatureLevel on.
+struct KeepRecords {
+  int64_t end = 0;
+
+  static void Fields(auto& m, auto& v) { v(m.end); }
+  friend bool operator==(const KeepRecords&, const KeepRecords&) = default;
+};
+
 struct MirrorLogState {
   MirrorCommand last = {};
   int64_t promoted_at = -1;  // the log's end at its first promotion; -1: there was none
+  int64_t kept_end = 0;      // see KeepRecords; a checkpoint has it before the other fields
 
   void Apply(const MirrorCommand& command, int64_t high_watermark) {
     if (command.generation < last.generation) return;
+    if (command.generation > last.generation) kept_end = 0;
     last = command;
     if (!IsMirrorGeneration(last.generation)) {
       if (promoted_at < 0) promoted_at = high_watermark;

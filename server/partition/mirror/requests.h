@@ -19,6 +19,7 @@ struct SourceReport {
   std::optional<int64_t> complete_ago_ms = {};
   bool has_gaps = false;
   std::string stop_reason = {};
+  std::optional<int64_t> offsets_ago_ms = {};
 };
 
 struct ImportRequest {
@@ -31,6 +32,7 @@ struct ImportRequest {
   int64_t start_offset = -1;
   std::optional<SourceReport> report = {};
   int64_t verified_end = 0;
+  int64_t kept_end = 0;
 };
 
 struct ImportResult {

@@ -3,12 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
 #include "base/coding.h"
 #include "client/mirror/partition_copy.h"
-#include "client/mirror/position_writer.h"
+#include "client/mirror/position_plan.h"
 #include "client/mirror/source/source.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/marker.h"
@@ -119,24 +120,89 @@ TEST(PartitionCopy, ComparesItsEndWithTheSourceBeforeItGoesOn) {
   EXPECT_EQ(StopReasonAfter("", /*is_compacted=*/true), "");
 }
 
-Positions PositionAt(int64_t offset) {
+struct EmptiedSource {
+  std::string topic = "topic";
+  int64_t retention_ms = -1;
+  int64_t start = 5;
+  int64_t kept_end = 0;  // as the target remembers it
+};
+
+/// Where a copy of the offsets 0 to 4, which are a second old, is told to start.
+int64_t StartAfterResuming(const EmptiedSource& source) {
+  PartitionCopy copy({source.topic, 0}, {.mirror_id = {}, .retention_ms = source.retention_ms}, 0);
+  PartitionCopy::Ends ends{.copy = {},
+                           .last_record = Record{.offset = 4, .timestamp_ms = 1, .value = "last"},
+                           .source_start = source.start,
+                           .source_end = 5,
+                           .date_ms = 1'000};
+  ends.copy.set_end_offset(5);
+  ends.copy.set_kept_end(source.kept_end);
+  copy.Resume(ends);
+  CommittedPiece piece = PieceOf(copy.position(), SourceBatch(4, "last") + SourceBatch(5, "new"));
+  piece.start_offset = source.start;
+  const ImportPart part = copy.OnFetched(piece, 0, 0).value_or(ImportPart());
+  EXPECT_EQ(part.end_offset(), 6);
+  EXPECT_EQ(part.kept_end(), part.start_offset() == 0 ? source.start : 0);
+  return part.start_offset();
+}
+
+TEST(PartitionCopy, WithholdsOnlyATrimThatMayBeALoss) {
+  EXPECT_EQ(StartAfterResuming({}), 0);
+  EXPECT_EQ(StartAfterResuming({.retention_ms = 2'000}), 0);
+  EXPECT_EQ(StartAfterResuming({.retention_ms = 500}), 5);
+  EXPECT_EQ(StartAfterResuming({.topic = "app-by-customer-repartition"}), 5);
+  EXPECT_EQ(StartAfterResuming({.start = 3}), 3);
+  EXPECT_EQ(StartAfterResuming({.start = 3, .kept_end = 3}), 0);
+  EXPECT_EQ(StartAfterResuming({.start = 3, .kept_end = 2}), 3);
+}
+
+TEST(FirstOfNextFetch, GivesEachOversizedBatchItsTurnBesideBusyPartitions) {
+  std::vector<SourcePlace> places = {
+      {{"busy", 0}}, {{"large", 0}}, {{"large", 1}}, {{"very-busy", 0}}};
+  for (int round = 0; round < 3; ++round) {
+    std::vector<Result<CommittedPiece>> pieces;
+    for (const SourcePlace& place : places) {
+      const bool is_served = pieces.empty() || place.where.topic != "large";
+      pieces.emplace_back(CommittedPiece{
+          .batches = {}, .next_offset = place.offset + (is_served ? 1 : 0), .stable_end = 100});
+    }
+    const auto first = static_cast<std::ptrdiff_t>(FirstOfNextFetch(places, pieces));
+    for (size_t i = 0; i < places.size(); ++i) places[i].offset = pieces[i]->next_offset;
+    std::ranges::rotate(places, places.begin() + first);
+  }
+  for (const SourcePlace& place : places) EXPECT_GT(place.offset, 0) << NameOf(place.where);
+}
+
+Positions PositionAt(int64_t offset, bool is_mirrored = false, int32_t partition = 0) {
   Positions positions;
-  positions[{"topic", 0}].offset = offset;
+  positions[{"topic", partition}] = {.offset = offset, .is_mirrored = is_mirrored};
   return positions;
 }
 
-TEST(PositionWriter, LowersOnlyWhatAMirrorHasWrittenAndKeepsIdleGroupsAlive) {
-  PositionWriter writer;
-  EXPECT_EQ(writer.Plan(PositionAt(10), PositionAt(50), true), Positions());
-  EXPECT_EQ(writer.Plan(PositionAt(10), {}, false), PositionAt(10));
-  writer.OnWritten(PositionAt(10), PositionAt(10));
-  EXPECT_EQ(writer.Plan(PositionAt(10), PositionAt(10), false), Positions());
-  EXPECT_EQ(writer.Plan(PositionAt(10), PositionAt(10), /*renews=*/true), PositionAt(10));
-  EXPECT_EQ(writer.Plan(PositionAt(5), PositionAt(10), false), PositionAt(5));
-  EXPECT_EQ(writer.Plan(PositionAt(5), PositionAt(11), false), Positions());
-  Positions of_another_process = PositionAt(50);
-  of_another_process.begin()->second.is_mirrored = true;
-  EXPECT_EQ(writer.Plan(PositionAt(10), of_another_process, false), PositionAt(10));
+TEST(PlanPositions, ChangesOnlyWhatAMirrorHasWrittenAndKeepsIdleGroupsAlive) {
+  const SourceGroup group{.name = "group", .positions = PositionAt(10)};
+  EXPECT_EQ(PlanPositions(group, {}, false).writes, PositionAt(10));
+  EXPECT_EQ(PlanPositions(group, PositionAt(10, true), false).writes, Positions());
+  EXPECT_EQ(PlanPositions(group, PositionAt(10, true), /*renews=*/true).writes, PositionAt(10));
+  for (const int64_t here : {5, 50}) {
+    EXPECT_EQ(PlanPositions(group, PositionAt(here, true), false).writes, PositionAt(10));
+    EXPECT_EQ(PlanPositions(group, PositionAt(here), true).writes, Positions());
+    EXPECT_EQ(PlanPositions(group, PositionAt(here), true).own, PositionAt(here));
+  }
+}
+
+TEST(PlanPositions, FollowsADeletionUnlessTheGroupHasMovedHere) {
+  Positions here = PositionAt(10, true);
+  EXPECT_EQ(PlanPositions({"group"}, here, true).writes, PositionAt(-1));
+  here.merge(PositionAt(20, false, /*partition=*/1));
+  EXPECT_EQ(PlanPositions({"group"}, here, true).writes, Positions());
+}
+
+TEST(PlanPositions, OnlyRaisesAQueueThatHasWorkedHere) {
+  const SourceGroup queue{.name = "queue", .is_queue = true, .positions = PositionAt(10)};
+  EXPECT_EQ(PlanPositions(queue, PositionAt(5), true).writes, PositionAt(10));
+  EXPECT_EQ(PlanPositions(queue, PositionAt(50), true).own, PositionAt(50));
+  EXPECT_EQ(PlanPositions(queue, PositionAt(50, true), true).writes, PositionAt(10));
 }
 
 Settings CopiedOf(const Settings& described, kafka::ConfigSource origin) {
@@ -160,6 +226,20 @@ TEST(SettingsToCopy, IncludeOurDefaultsAndUnknownKeysOnlyWhereTheyAreSet) {
   EXPECT_EQ(CopiedOf(settings, kafka::ConfigSource::kDefault), Settings());
   EXPECT_EQ(CopiedOf(settings, kafka::ConfigSource::kTopic), settings);
   EXPECT_EQ(CopiedOf(settings, kafka::ConfigSource::kStaticBroker), settings);
+}
+
+TEST(SettingsToCopy, TranslateWhatOtherSystemsSayInOtherWords) {
+  const std::string unlimited = "9223372036854775807";
+  const std::string both = "message.timestamp.difference.max.ms";
+  const std::string after = "message.timestamp.after.max.ms";
+  const auto copied = [](const Settings& all) {
+    return CopiedOf(all, kafka::ConfigSource::kDefault);
+  };
+  EXPECT_EQ(copied({{both, unlimited}}), (Settings{{after, unlimited}}));
+  EXPECT_EQ(copied({{both, "5"}, {after, "7"}}),
+            (Settings{{both, "5"}, {after, "7"}, {"message.timestamp.before.max.ms", "5"}}));
+  EXPECT_EQ(copied({{"delete.retention.ms", "-1"}, {"retention.ms", "-3600000"}}),
+            (Settings{{"delete.retention.ms", unlimited}, {"retention.ms", "-1"}}));
 }
 
 TEST(SettingsToCopy, LeaveOutAValueThatTheSourceHides) {

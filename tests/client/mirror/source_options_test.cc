@@ -29,6 +29,15 @@ TEST(SourceOptions, AreReadAsJavaReadsThem) {
   EXPECT_EQ(options.tls, nullptr);
 }
 
+TEST(SourceOptions, ABackslashIsNoEscapeInTheKeysOfLibrdkafka) {
+  EXPECT_EQ(
+      ParseProperties("ssl.key.password=a\\tb\nsasl.password=c\\nd\\\nsasl.username=corp\\tom"),
+      (Properties{{"ssl.key.password", "a\\tb"},
+                  {"sasl.password", "c\\nd\\"},
+                  {"sasl.username", "corp\\tom"}}));
+  EXPECT_EQ(ParseProperties("ssl.key.password=a\\tb").at("ssl.key.password"), "a\tb");
+}
+
 TEST(SourceOptions, AMistakeIsNamedWithoutAnySecret) {
   for (const auto& [lines, named] : {
            std::pair{"bootstrap.servers=a:1,\\\nsasl.password=hunter2", "bootstrap.servers"},

@@ -66,6 +66,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Queue/DeleteQueue": ("delete:@q", Q),
     "Mirror/Follow": ("create:t alter:t alter_configs:t write:t", {**T, "validate_only": True}),
     "Mirror/Import": ("alter:t write:t", {"partitions": [T]}),
+    "Mirror/ReportProcess": ("alter:t", {}),
     "Mirror/DescribeMirrors": ("", {}),
     "Mirror/Promote": ("alter:t", T),
     "Mirror/Demote": ("alter:t", T),

@@ -42,7 +42,8 @@ MISSES_ONE = {DEAD: "0x5 1x24", LIVE: "3x5 2x24"}
 BACKED_UP = {"jangada_backup_uploading": ONE, "jangada_backup_stalled": ZERO, "jangada_backup_age_seconds": "5x30",
              "jangada_backup_faults": ZERO, "jangada_partitions": "6x30"}
 MIRRORED = {f"jangada_mirror_{name}": ZERO for name in (
-    "lag_seconds", "stopped_partitions", "silent_partitions", "unverified_partitions", "missed_offsets")}
+    "lag_seconds", "stopped_partitions", "silent_partitions", "unverified_partitions", "missed_offsets",
+    "offsets_age_seconds", "omissions", "kept_offsets")}
 # Prometheus' labels of a cluster on Kubernetes, and of others that differ from it in one label each.
 OURS = {"job": "jangada", "namespace": "logs", "service": "jangada-nodes"}
 NEIGHBOURS = [OURS | {label: "jangada-other"} for label in ("cluster", "job", "namespace", "service")]
@@ -88,6 +89,8 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
      ["CompactionFailing"]),
     (1, {"jangada_compaction_pending_seconds": "3600+60x30"}, ["CompactionBehind"]),
     (3, BACKED_UP, []),
+    (3, {'jangada_troubles_total{kind="backup_ended"}': "1+6x30"}, ["BackupEnded"]),
+    (3, {'jangada_troubles_total{kind="backup_ended"}': "1+6x20 stale"}, []),  # the option is back
     (2, BACKED_UP, ["BackupLacksNodes"]),
     (3, BACKED_UP | {"jangada_backup_stalled": "0x27 1x2", "jangada_backup_age_seconds": "5x27 60+60x2"}, []),
     (3, BACKED_UP | {"jangada_backup_stalled": "0x20 1x9", "jangada_backup_age_seconds": "5x20 60+60x9"},
@@ -101,6 +104,9 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (3, MIRRORED | {"jangada_mirror_silent_partitions": "0 2x29", "jangada_mirror_lag_seconds": "0+60x30"},
      ["MirrorStopped"]),
     (1, MIRRORED | {"jangada_mirror_lag_seconds": "600+30x30"}, ["MirrorBehind"]),
+    (1, MIRRORED | {"jangada_mirror_offsets_age_seconds": "0+60x30"}, ["MirrorOffsetsBehind"]),
+    (1, MIRRORED | {"jangada_mirror_omissions": "1x30"}, ["MirrorOmits"]),
+    (1, MIRRORED | {"jangada_mirror_kept_offsets": "1000x30"}, ["MirrorKeepsRecords"]),
     (1, MIRRORED | {"jangada_mirror_missed_offsets": "0x29 7"}, ["MirrorIncomplete"]),
     (1, MIRRORED | {"jangada_mirror_unverified_partitions": "0x29 1"}, ["MirrorIncomplete"]),
 ]

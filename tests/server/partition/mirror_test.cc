@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "server/cluster/mirror_processes.h"
 #include "storage/record_batch/thin.h"
 #include "tests/server/partition/compacted_cluster.h"
 
@@ -64,6 +65,22 @@ class MirroredCluster : public CompactedCluster {
     RunFor(kSecond);
   }
 
+  void SetRetention(int64_t retention_ms) {
+    config_.retention_ms = retention_ms;
+    SetGeneration(config_.mirror_generation);
+  }
+
+  /// The source has lost offset 0, and then taken offset 1.
+  void KeepFirstRecord() {
+    Import(0, {At(0, {"lost=1"})}, 1);
+    const ImportRequest request{.where = {},
+                                .expected_end = 1,
+                                .batches = {At(1, {"new=1"})},
+                                .end_offset = 2,
+                                .kept_end = 1};
+    ASSERT_EQ(Import(request).value().state.kept_end, 1);
+  }
+
   int64_t EndOfEpoch(int32_t epoch) {
     int64_t end = -2;
     partition(AwaitLeader()).FindEpochEnd(epoch, [&end](auto got) { end = got->end_offset; });
@@ -88,6 +105,39 @@ TEST(Mirror, ARepeatedImportWritesNothingAndIsToldTheEnd) {
   EXPECT_FALSE(again.accepted);
   EXPECT_EQ(again.state.end_offset, 3);
   EXPECT_EQ(cluster.Served(), Lines{"2 a=1"});
+}
+
+TEST(Mirror, ANewLeaderKnowsTheKeptRecordsAndDeletesNoOthers) {
+  MirroredCluster cluster;
+  cluster.KeepFirstRecord();
+  cluster.Crash(cluster.Leader());
+  EXPECT_EQ(cluster.Mirror().kept_end, 1);
+  EXPECT_FALSE(cluster.DeleteRecords(cluster.Leader(), 2).ok());
+  EXPECT_EQ(cluster.DeleteRecords(cluster.Leader(), 1).value(), 1);
+  EXPECT_EQ(cluster.Mirror().kept_end, 0);
+}
+
+TEST(Mirror, RetentionDeletesOnlyTheKeptRecords) {
+  MirroredCluster cluster;
+  cluster.KeepFirstRecord();
+  cluster.SetRetention(60'000);
+  cluster.RunFor(30 * kSecond);
+  EXPECT_EQ(cluster.Mirror().start_offset, 0);
+  cluster.RunFor(60 * kSecond);
+  EXPECT_EQ(cluster.Mirror().start_offset, 1);
+  EXPECT_EQ(cluster.Mirror().kept_end, 0);
+}
+
+TEST(MirrorProcesses, ASilentOneIsRememberedUntilAnotherNeedsItsPlace) {
+  constexpr size_t kMost = server::MirrorProcesses::kMostProcesses;
+  constexpr int64_t kLaterMs = server::kMirrorSilentMs + 1;
+  server::MirrorProcesses processes;
+  for (uint64_t id = 0; id < kMost; ++id) ASSERT_TRUE(processes.Note({id}, 0).ok());
+  EXPECT_TRUE(processes.Note({0}, 0).ok());
+  EXPECT_FALSE(processes.Note({kMost}, 0).ok());
+  EXPECT_TRUE(processes.Note({kMost}, kLaterMs).ok());
+  EXPECT_EQ(processes.List(kLaterMs).size(), kMost);
+  EXPECT_EQ(processes.ListRunning(kLaterMs).size(), 1);
 }
 
 TEST(Mirror, ALeaderWithOldMetadataDoesNotUndoAPromotion) {

@@ -1,0 +1,172 @@
+#include "client/mirror/group_copy.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "client/mirror/clock.h"
+#include "client/mirror/position_plan.h"
+#include "server/cluster/queue_config.h"
+
+namespace jangada::client::mirror {
+namespace {
+
+Error OfGroup(const std::string& group, const Error& error) {
+  return {error.code, "the offsets of group '" + group + "' are not copied: " + error.message};
+}
+
+/// Adds the group if it has offsets here.
+Status AddUnlisted(Source& source, const Target& target, const SourceCluster& cluster,
+                   SourceGroup group, std::vector<SourceGroup>& groups) {
+  Result<Positions> here = target.PositionsOf(group);
+  if (!here.ok() && here.error().code == ErrorCode::kPermissionDenied) return {};  // not ours
+  if (!here.ok()) return OfGroup(group.name, here.error());
+  std::erase_if(*here, [&](const auto& one) { return !cluster.topics.contains(one.first.topic); });
+  if (here->empty()) return {};
+  if (std::ranges::any_of(*here, [](const auto& one) { return one.second.is_mirrored; })) {
+    TRY_ASSIGN(group.positions, ReadOffsetsOf(source, cluster, group.name));
+  }
+  groups.push_back(std::move(group));
+  return {};
+}
+
+Status HandOver(const Target& target, const SourceGroup& group) {
+  TRY_ASSIGN(const Positions here, target.PositionsOf(group));
+  Positions handed;
+  for (const auto& [where, position] : here) {
+    const int64_t at_source = OffsetIn(group.positions, where);
+    if (position.is_mirrored || at_source < 0) continue;
+    if (!group.is_queue) handed[where] = position;
+    if (group.is_queue && at_source < position.offset) handed[where] = {at_source};
+  }
+  return handed.empty() ? Status() : target.SetPositions(group, handed);
+}
+
+/// Where the source's queue would begin in a partition that it has not read yet. If its rule is not
+/// known, that is the beginning, which loses no job.
+Result<int64_t> FirstJob(const Target& target, const SourceGroup& queue,
+                         const TopicPartition& where, int64_t end) {
+  const auto config = server::ParseQueueConfig({{server::kQueueStartKey, queue.start_rule}});
+  if (!config.ok() || config->start_ago_ms >= DateMs()) return int64_t{0};
+  if (config->start_ago_ms == 0) return end;
+  const OffsetQuery query{where, OffsetQuery::At::kTimestamp, DateMs() - config->start_ago_ms};
+  TRY_ASSIGN(const auto found, target.client.ListOffsets({query}, target.timeout_ms));
+  return found.front().offset < 0 ? end : found.front().offset;
+}
+
+/// A start that the queue has here stays until the last round, because Kafka also names none while
+/// it cannot read one.
+Status FillMissingStarts(const Target& target, const Positions& here, const Ends& ends,
+                         bool is_last, SourceGroup& queue) {
+  for (auto& [where, position] : queue.positions) {
+    if (position.offset >= 0) continue;
+    const auto present = here.find(where);
+    if (present != here.end() && !(is_last && present->second.is_mirrored)) {
+      position = present->second;
+    } else {
+      TRY_ASSIGN(position.offset, FirstJob(target, queue, where, ends.at(where)));
+    }
+  }
+  return {};
+}
+
+std::optional<Omission> CopyStartRule(const Target& target, const SourceGroup& queue) {
+  const Status copied =
+      queue.start_rule.empty()
+          ? Error{ErrorCode::kPermissionDenied, "allow DescribeConfigs on the group at the source"}
+          : target.SetStartRule(queue.name, queue.start_rule);
+  if (copied.ok()) return std::nullopt;
+  return Omission{
+      .name = queue.name,
+      .text = "queue '" + queue.name + "' does not get the source's " + server::kQueueStartKey +
+              ", so it may get old jobs where it has not begun: " + copied.error().message,
+      .is_fault = !IsPassing(copied.error().code)};
+}
+
+/// A group that has moved here is ahead of the source, and has no members there.
+Omission OwnOffsets(const SourceGroup& group, const Positions& own) {
+  const auto behind = std::ranges::find_if(own, [&group](const auto& one) {
+    return one.second.offset < OffsetIn(group.positions, one.first);
+  });
+  const auto& [where, position] = behind == own.end() ? *own.begin() : *behind;
+  const int64_t at_source = OffsetIn(group.positions, where);
+  std::string text =
+      "group '" + group.name + "' keeps " +
+      (position.offset < 0 ? "no offset" : "offset " + std::to_string(position.offset)) + " in " +
+      NameOf(where) + "; the source has " + (at_source < 0 ? "none" : std::to_string(at_source));
+  if (own.size() > 1) text += ", and " + std::to_string(own.size()) + " partitions differ";
+  return {group.name, text, behind != own.end() || group.has_members};
+}
+
+}  // namespace
+
+SourceGroups ReadGroupsOfBoth(Source& source, const Target& target, const SourceCluster& cluster,
+                              const NamePattern& names, bool stable) {
+  SourceGroups all = ReadGroups(source, cluster, names, stable);
+  const Result<GroupListView> here = target.client.ListGroups(target.timeout_ms);
+  if (!here.ok()) all.unread.push_back({{}, here.error()});
+  std::set<std::string> listed;
+  for (const UnreadGroup& group : all.unread) {
+    if (group.name.empty()) return all;
+    listed.insert(group.name);
+  }
+  for (const SourceGroup& group : all.groups) listed.insert(group.name);
+  for (const GroupEntry& entry : here->groups) {
+    if (!names.Matches(entry.group) || listed.contains(entry.group)) continue;
+    const Status added = AddUnlisted(source, target, cluster, {entry.group}, all.groups);
+    if (!added.ok()) all.unread.push_back({entry.group, added.error()});
+  }
+  std::ranges::sort(all.groups, {}, &SourceGroup::name);
+  return all;
+}
+
+/// A group that refuses this keeps its offsets, and status says so once they differ.
+Status HandOverPositions(Source& source, const Target& target, const SourceCluster& demoted,
+                         const NamePattern& names) {
+  if (demoted.topics.empty()) return {};
+  const SourceGroups read = ReadGroups(source, demoted, names, /*stable=*/false);
+  for (const UnreadGroup& group : read.unread) {
+    if (IsPassing(group.error.code)) return group.error;
+  }
+  for (const SourceGroup& group : read.groups) {
+    const Status handed = HandOver(target, group);
+    if (!handed.ok() && IsPassing(handed.error().code)) return OfGroup(group.name, handed.error());
+  }
+  return {};
+}
+
+Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup group,
+                                              const Ends& ends, Round round) {
+  Result<Positions> read = target.PositionsOf(group);
+  if (!read.ok()) return OfGroup(group.name, read.error());
+  Positions& here = *read;
+  for (Positions* positions : {&group.positions, &here})
+    std::erase_if(*positions, [&ends](const auto& one) { return !ends.contains(one.first); });
+  for (auto& [where, position] : here)
+    position.is_mirrored |= position.offset == OffsetIn(agreed_, where);
+  TRY(FillMissingStarts(target, here, ends, round == Round::kLast, group));
+
+  PositionPlan plan = PlanPositions(group, here, /*renews=*/round != Round::kOrdinary);
+  const Status written = plan.writes.empty() ? Status() : target.SetPositions(group, plan.writes);
+  const bool is_in_use = !written.ok() && written.error().code == ErrorCode::kFailedPrecondition;
+  if (!written.ok() && !is_in_use) return OfGroup(group.name, written.error());
+  for (const auto& [where, position] : plan.writes) {
+    if (is_in_use && OffsetIn(here, where) != position.offset) plan.own[where] = here[where];
+  }
+
+  std::vector<Omission> omissions;
+  if (!plan.own.empty()) {
+    Omission& own = omissions.emplace_back(OwnOffsets(group, plan.own));
+    if (is_in_use) own.text += " (" + written.error().message + ")";
+    if (own.is_fault && round != Round::kLast) {
+      own.text += ". It is used in both clusters: stop and delete it in the one that it has left";
+    }
+  }
+  if (!group.is_queue || group.positions.empty() || is_in_use) return omissions;
+  if (auto rule = CopyStartRule(target, group)) omissions.push_back(*std::move(rule));
+  agreed_ = std::move(group.positions);
+  return omissions;
+}
+
+}  // namespace jangada::client::mirror

@@ -1,0 +1,42 @@
+// Omission: something that a mirroring process has selected and does not copy. See MirrorProcess in
+// mirror.proto. Plain values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+
+namespace jangada::client::mirror {
+
+struct Omission {
+  std::string name;
+  std::string text;
+  bool is_fault = true;
+};
+
+struct Omissions {
+  std::vector<Omission> topics;
+  std::vector<Omission> groups;
+};
+
+inline std::string RefusedSetting(const std::string& topic, const std::string& key,
+                                  const std::string& why) {
+  return topic + " does not get the setting " + key + ": " + why;
+}
+
+inline std::string KeptRecords(const std::string& partition, int64_t kept_end) {
+  return partition + " keeps the records below offset " + std::to_string(kept_end) +
+         ", which the source may have lost; they expire by the topic's retention, or run `jangada "
+         "mirror trim`";
+}
+
+/// Whether the same call may succeed later, though nobody acts.
+inline bool IsPassing(ErrorCode code) {
+  return code == ErrorCode::kUnavailable || code == ErrorCode::kTimeout ||
+         code == ErrorCode::kShuttingDown || code == ErrorCode::kNotLeader ||
+         code == ErrorCode::kThrottled;
+}
+
+}  // namespace jangada::client::mirror

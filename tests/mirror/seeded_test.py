@@ -1,0 +1,267 @@
+"""Drives the real mirror between two clusters with random steps, through planned switches, ways back and lost sources.
+ledger.py judges. A seed fixes the choices, but not where they fall among the mirror's rounds.
+
+JANGADA_MIRROR_SEEDS=100-120 runs other seeds than the usual three.
+"""
+
+import contextlib
+import json
+import os
+import random
+import re
+import time
+
+import jangada
+import pytest
+
+from tests.fixture.local_cluster import Cluster, wait_until
+from tests.mirror.ledger import Announcement, Commit, Contents, Ledger, Partition
+from tests.mirror.mirror_case import SETTINGS
+from tests.mirror.mirroring import PATIENCE, Mirror, write_properties
+
+FIRST_SEED, LAST_SEED = map(int, os.environ.get("JANGADA_MIRROR_SEEDS", "1-3").split("-"))
+LASTING, PASSING = "orders", ("invoices", "replies", "events")
+GROUPS = ("billing", "shipping", "audit")
+STEPS_IN_PHASE = 25
+UNREACHABLE = 4  # the exit code of a mirror that cannot reach a cluster at its start
+
+
+def client_of(cluster):
+    return jangada.Client(cluster.addresses(), timeout=PATIENCE)
+
+
+def contents_of(cluster):
+    found = Contents({}, {}, {})
+    with client_of(cluster) as client:
+        for topic in (name for name in client.topics() if not name.startswith("__")):
+            for partition, end in client.end_offsets(topic).items():
+                found.ends[topic, partition], found.records[topic, partition] = end, {}
+            for record in client.consume(topic):
+                found.records.setdefault((topic, record.partition), {})[record.offset] = record.value
+            for group in GROUPS:
+                found.offsets |= {(group, topic, partition): offset
+                                  for partition, offset in client.committed(group, topic).items()}
+    return found
+
+
+def do(cluster, *words):
+    return cluster.run(*map(str, words), "--yes", "--timeout", str(PATIENCE), timeout=2 * PATIENCE)
+
+
+class Users:
+    """Change the primary, and write each change into the ledger."""
+
+    def __init__(self, chance, primary):
+        self.chance, self.primary = chance, primary
+        self.ledger = Ledger(contents_of(primary))
+
+    def _any_partition(self):
+        where = self.chance.choice(sorted(self.ledger.partitions))
+        return where, self.ledger.partitions[where]
+
+    def _delete_offsets(self, sent, is_deleted):
+        for key in filter(is_deleted, self.ledger.offsets()):
+            self.ledger.note_commit(key, Commit(None, sent, time.monotonic()))
+
+    def _commit(self, key, offset):
+        group, topic, partition = key
+        sent = time.monotonic()
+        with client_of(self.primary) as client:
+            client.commit(group, topic, {partition: offset})
+        self.ledger.note_commit(key, Commit(offset, sent, time.monotonic()))
+        return key, offset
+
+    def _await_topics(self):
+        """So the next step may go to any node."""
+        def is_known(node):
+            listed = json.loads(self.primary.run("topic", "list", "-o", "json", node=node))["topics"]
+            return self.ledger.topics() == {one["topic"]: one["partitions"] for one in listed
+                                            if not one["topic"].startswith("__")}
+        wait_until(lambda: all(map(is_known, self.primary.members)), PATIENCE, "all nodes to know the topics")
+
+    def write(self, where=None):
+        topic, number = where = where or self._any_partition()[0]
+        values = [self.chance.randbytes(8) for _ in range(self.chance.randint(5, 30))]
+        with client_of(self.primary) as client:
+            positions = client.produce_many(topic, [jangada.Message(value, partition=number) for value in values])
+        partition = self.ledger.partitions[where]
+        partition.records |= {at.offset: (value, time.monotonic()) for at, value in zip(positions, values, strict=True)}
+        partition.end = positions[-1].offset + 1
+        return where, partition.end
+
+    def create_or_delete_topic(self, topic=None):
+        topic = topic or self.chance.choice(PASSING)
+        if topic not in self.ledger.topics():
+            do(self.primary, "topic", "create", topic, "--partitions", 1)
+            self.ledger.partitions[topic, 0] = Partition()
+            self._await_topics()
+            return "created", self.write((topic, 0))
+        sent = time.monotonic()
+        do(self.primary, "topic", "delete", topic)
+        self.ledger.partitions = {where: one for where, one in self.ledger.partitions.items() if where[0] != topic}
+        self._await_topics()
+        self._delete_offsets(sent, lambda key: key[1] == topic)
+        return "deleted", topic
+
+    def use_topic_briefly(self):
+        topic = f"brief-{self.chance.randrange(10**6)}"
+        self.create_or_delete_topic(topic)
+        time.sleep(self.chance.uniform(0.5, 3))
+        return self.create_or_delete_topic(topic)
+
+    def grow_topic(self):
+        topic, count = self.chance.choice(sorted(self.ledger.topics().items()))
+        do(self.primary, "topic", "alter", topic, "--partitions", count + 1)
+        self.ledger.partitions[topic, count] = Partition()
+        self._await_topics()
+        return self.write((topic, count))
+
+    def trim(self):
+        (topic, number), partition = self._any_partition()
+        start = self.chance.choice([partition.end, self.chance.randint(0, partition.end)])
+        do(self.primary, "topic", "trim", topic, "--partition", number, "--before", start)
+        partition.records = {offset: record for offset, record in partition.records.items() if offset >= start}
+        return topic, number, start
+
+    def commit(self):
+        where, partition = self._any_partition()
+        return self._commit((self.chance.choice(GROUPS), *where), partition.end)
+
+    def rewind(self):
+        if not self.ledger.offsets():
+            return self.commit()
+        key, offset = self.chance.choice(sorted(self.ledger.offsets().items()))
+        return self._commit(key, offset // 2)
+
+    def delete_group(self):
+        if not self.ledger.offsets():
+            return self.commit()
+        group, sent = self.chance.choice(sorted(self.ledger.offsets()))[0], time.monotonic()
+        do(self.primary, "group", "delete", group)
+        self._delete_offsets(sent, lambda key: key[0] == group)
+        return group
+
+
+class Regions(contextlib.ExitStack):
+    """Two clusters and the mirror between them, with their faults and their operator."""
+
+    def begin(self, seed):
+        self.chance, self.began = random.Random(seed), time.monotonic()
+        self.primary, self.standby = (self.enter_context(Cluster(settings=[*SETTINGS, "shards=1"])) for _ in range(2))
+        self.users = Users(self.chance, self.primary)
+        self.users.create_or_delete_topic(LASTING)
+        self._start_mirror()
+
+    def take(self, step):
+        print(f"{time.monotonic() - self.began:6.1f} {step.__name__}", step() or "", flush=True)
+
+    def take_random_steps(self):
+        users = self.users
+        weights = {users.write: 5, users.commit: 6, users.rewind: 2, users.delete_group: 1, users.trim: 1,
+                   users.create_or_delete_topic: 3, users.use_topic_briefly: 2, users.grow_topic: 1, self.idle: 3,
+                   self.kill_or_start_mirror: 1, self.restart_node_of_primary: 1, self.kill_or_start_node_of_standby: 2}
+        for step in self.chance.choices(list(weights), list(weights.values()), k=STEPS_IN_PHASE):
+            self.take(step)
+            self._supervise_mirror()
+
+    def _start_mirror(self):
+        """Returns once the topics have their source, from when on deletions are followed too."""
+        properties = write_properties(self.primary.folder / "source.properties", self.primary.addresses("kafka"))
+        self.mirror = self.enter_context(Mirror(self.standby, properties, ".*"))
+        wait_until(lambda: {one["topic"] for one in self.mirror.status()["topics"] if one["source_cluster_id"]}
+                   == self.users.ledger.topics().keys(), PATIENCE, "the mirror to follow all topics", 0.2)
+
+    def _supervise_mirror(self):
+        """As its systemd unit does."""
+        if self.mirror.process and self.mirror.process.poll() is not None:
+            assert self.mirror.process.returncode == UNREACHABLE
+            self.mirror.start()
+
+    # ---- faults ----
+
+    def idle(self):
+        time.sleep(self.chance.uniform(0, 3))
+
+    def kill_or_start_mirror(self):
+        if self.mirror.process:
+            self.mirror.kill()
+            return "killed"
+        return self.mirror.start()
+
+    def restart_node_of_primary(self):
+        self.primary.kill(self.chance.randint(1, 3))
+        self.primary.start()
+        do(self.primary, "wait", "--caught-up")
+
+    def kill_or_start_node_of_standby(self):
+        """While one is down, the standby cannot create topics."""
+        if all(node.runs() for node in self.standby.members.values()):
+            self.standby.kill(self.chance.randint(1, 3))
+            return "killed"
+        return self.standby.start()
+
+    # ---- the operator ----
+
+    def catch_up(self):
+        """The faults end. The operator only deletes the copies of deleted topics, as status advises."""
+        self.standby.start()
+        if not self.mirror.process:
+            self.mirror.start()
+        self.take(self.users.write)
+        self.take(self.users.rewind)
+        deadline = time.monotonic() + PATIENCE
+        while True:
+            self._supervise_mirror()
+            status = self.mirror.status()
+            for topic in {one["topic"] for one in status["partitions"]
+                          if re.search("no longer has the topic|created again", one["stop_reason"] or "")}:
+                do(self.standby, "topic", "delete", topic)
+            try:
+                differences = self.users.ledger.differences(contents_of(self.standby))
+            except jangada.JangadaError as error:  # a topic was deleted or trimmed while it was read
+                differences = [str(error)]
+            if not differences and not status.get("omissions") and self.mirror.command("verify").returncode == 0:
+                return
+            assert time.monotonic() < deadline, f"the standby does not catch up: {differences[:9]}\n{status}"
+            time.sleep(1)
+
+    def switch(self):
+        self.take(self.catch_up)
+        for step in (self.users.delete_group, self.users.write, self.users.commit, self.users.rewind):
+            self.take(step)
+        do(self.primary, "mirror", "demote", "--topics", ".*")
+        assert self.mirror.promote("--quiet", "3s")["notes"] == []
+        self.mirror.stop()
+        assert self.users.ledger.differences(contents_of(self.standby)) == []
+        self.primary, self.standby = self.standby, self.primary
+        self.users.primary = self.primary
+        for step in (self.users.write, self.users.rewind):
+            self.take(step)
+        self._start_mirror()
+
+    def lose_source(self):
+        self.primary.kill(*self.primary.members)
+        asked = time.monotonic()
+        failover = ("mirror", "promote", "--source-lost", "--topics", ".*", "-o", "json")
+        notes = json.loads(do(self.standby, *failover))["notes"]
+        self.mirror.kill()
+        self.standby.start()
+        do(self.standby, *failover)  # the mirror may have been creating a topic
+        assert self.users.ledger.unannounced(contents_of(self.standby), Announcement(notes, asked)) == [], notes
+        self.primary.wipe(*self.primary.members)
+        self.primary, self.standby = self.standby, self.primary
+        self.standby.start()
+        do(self.primary, "wait", "--caught-up")
+        self.users = Users(self.chance, self.primary)
+        self._start_mirror()
+        return notes
+
+
+@pytest.mark.parametrize("seed", range(FIRST_SEED, LAST_SEED + 1))
+def test_nothing_is_lost_skipped_or_repeated_unannounced(seed):
+    with Regions() as regions:
+        regions.begin(seed)
+        for ending in regions.chance.sample([regions.switch, regions.switch, regions.lose_source], 3):
+            regions.take_random_steps()
+            regions.take(ending)
+        regions.take(regions.catch_up)
