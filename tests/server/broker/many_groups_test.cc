@@ -120,6 +120,13 @@ class ManyGroupsTest : public testing::Test {
     return totals;
   }
   uint64_t Elections() const { return Totals().counters.elections_started; }
+  /// The sum over all groups, as node 1 knows them.
+  uint64_t Terms() {
+    uint64_t terms = 0;
+    for (size_t i = 1; i <= kGroups; ++i)
+      terms += node(1).shard.Find(GroupId(i))->replica().status().term;
+    return terms;
+  }
   Node& node(int id) { return *nodes_.at(static_cast<size_t>(id - 1)); }
 
   VirtualTime time_;
@@ -135,10 +142,14 @@ TEST_F(ManyGroupsTest, CreationAndFailoverTakeAboutOneElectionAGroup) {
   EXPECT_LE(Elections(), kGroups * 11 / 10);
   Kill(3);
   const uint64_t before = Elections();
+  const uint64_t terms_before = Terms();
   const size_t orphans = kGroups - Totals().leaders;
   time_.RunFor(3 * kSecond);
   EXPECT_EQ(Totals().leaders, kGroups);
-  EXPECT_LE(Elections() - before, orphans * 11 / 10);
+  // By chance both survivors campaign in the same term, and each votes for itself.
+  const uint64_t split_votes = Terms() - terms_before - orphans;
+  EXPECT_LE(split_votes, orphans / 10);
+  EXPECT_EQ(Elections() - before, orphans + 2 * split_votes);
 }
 
 TEST_F(ManyGroupsTest, NobodyContestsAPreferredLeaderThatWaitsInLine) {
