@@ -426,7 +426,7 @@ limits:
 
 object_storage:
   # The bucket that holds the cluster's continuous backup and the old records of tiered topics. The
-  # same on all nodes.
+  # same on all nodes. To end a backup on purpose, write disabled.
   # Unit: s3://BUCKET[/PREFIX]; default: none
   url: ""
 

@@ -63,7 +63,7 @@ oidc:
 
 # A bucket for the continuous backup and for tiered topics. Its other options go under `config`.
 objectStorage:
-  url: ""  # s3://BUCKET[/PREFIX]
+  url: ""  # s3://BUCKET[/PREFIX], or disabled to end a backup on purpose
   endpoint: ""  # https://HOST[:PORT]; by default Amazon S3
   region: ""
   ca: {}  # a file as under `oidc` with the authorities of the server's certificate, key `ca.crt`; by default the system's
@@ -77,6 +77,7 @@ objectStorage:
 mirror:
   sourceSecret: ""  # holds source.properties, and the files that it names below /etc/jangada-source
   topics: ".*"
+  exclude: ""  # topics that are left out
   groups: ".*"  # empty: none
   resources:
     requests: {cpu: 100m, memory: 256Mi}

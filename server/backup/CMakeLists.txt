@@ -4,7 +4,8 @@ jangada_library(jangada_backup
     commits/commit_ledger.cc commits/commit_notes.cc commits/watermark_keeper.cc
   COLD_SOURCES backup_coordinator.cc catalog.cc cluster_report.cc image_writer.cc maintenance/bucket_walk.cc
     maintenance/named_chunks.cc maintenance/object_repair.cc maintenance/record_repair.cc maintenance/sweeper.cc
-    maintenance/verifier.cc point/point_builder.cc point/point_commits.cc point/point_loader.cc point/prefetcher.cc
+    maintenance/verifier.cc missing_bucket.cc point/known_dates.cc
+    point/point_builder.cc point/point_commits.cc point/point_loader.cc point/prefetcher.cc
     restore/backup_discovery.cc restore/offset_restore.cc restore/plan_losses.cc restore/restore_driver.cc
     restore/restore_plan.cc restore/restore_requests.cc
   PUBLIC jangada_broker jangada_bucket_objects jangada_messages

@@ -163,7 +163,8 @@ void BackupRounds::OnCollected(const TailRequest& request, std::vector<ShardTail
     tail.has_more = tail.has_more || part.has_more;
   }
   AddCommits(&commits, request.date_ms, &directory, &tail);
-  const bool is_empty = claims.empty() && commits.newest_noted.empty() && !directory.has_commits();
+  const bool is_empty = claims.empty() && directory.decisions().empty() &&
+                        commits.newest_noted.empty() && !directory.has_commits();
   commits.report.set_generation(request.backup.generation);
   commits.report.set_tail_ms(is_empty ? previous_ms_ : request.date_ms);
   tail.summary.commit_report = Bytes(commits.report.SerializeAsString());
@@ -175,6 +176,9 @@ void BackupRounds::OnCollected(const TailRequest& request, std::vector<ShardTail
   WriteClaims(claims, request.date_ms, &directory);
   directory.set_next_group(context_.metadata.IsCurrent() ? context_.metadata.Get()->next_group
                                                          : std::numeric_limits<uint64_t>::max());
+  if (const auto coordinators = context_.metadata.Get()->FindTopic(kTransactionsTopic)) {
+    directory.set_transaction_coordinators(static_cast<int32_t>(coordinators->partitions.size()));
+  }
   directory.set_needs_from_ms(needs_from_ms);
   directory.set_erased_ms(has_erased ? request.backup.erase_ms : 0);
   directory.set_positions_late_ms((context_.executor.NowUs() - collects_since_us_) / 1000);

@@ -35,7 +35,7 @@ Response DescribeCluster(const ClusterMetadata& metadata, std::vector<v1::NodeBa
     if (all.url().empty()) all.set_url(node.url());
     complete += node.partitions() - node.incomplete_partitions();
     // The controller's leader counts for its images, also without partitions.
-    if (node.partitions() > 0 || node.uploads())
+    if (node.partitions() > 0 || node.uploads() || node.coordinates_transactions())
       complete_ms = std::min(complete_ms, node.complete_ms());
     all.set_pending_bytes(all.pending_bytes() + node.pending_bytes());
     all.set_bucket_bytes(all.bucket_bytes() + node.bucket_bytes());

@@ -76,8 +76,9 @@ LocalBackup::~LocalBackup() = default;
 // ---- time ----
 
 void LocalBackup::Start() {
-  if (parts_ == nullptr || is_stopped_) return;
+  if (node_.is_disabled || is_stopped_) return;
   is_started_ = true;
+  if (parts_ == nullptr) return missing_.Check(*node_.metadata.Get());
   parts_->last_complete_ms = parts_->context.NowMs();
   ArmTimer(0);
 }
@@ -85,6 +86,7 @@ void LocalBackup::Start() {
 void LocalBackup::Stop() {
   is_stopped_ = true;
   timer_.Cancel();
+  missing_.Stop();
   if (node_.bucket != nullptr) node_.bucket->uploads().Stop();
   for (auto& [id, answer] : std::exchange(operators_, {})) answer();
 }
@@ -93,6 +95,7 @@ void LocalBackup::OnMetadata(const ClusterMetadata& before, const ClusterMetadat
   if (!is_started_ || is_stopped_) return;
   const bool has_first_topic = now.backup == nullptr && before.next_group != now.next_group;
   if (before.backup == now.backup && !has_first_topic) return;
+  if (parts_ == nullptr) return missing_.Check(now);
   if (before.backup == nullptr || (before.backup->IsRestoring() && !now.backup->IsRestoring())) {
     parts_->last_complete_ms = parts_->context.NowMs();
   }

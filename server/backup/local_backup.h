@@ -14,6 +14,7 @@
 
 #include "base/timer.h"
 #include "server/backup/backup_admin.h"
+#include "server/backup/missing_bucket.h"
 #include "server/broker/local_broker.h"
 
 namespace jangada::server {
@@ -37,6 +38,7 @@ class LocalBackup final : public BackupAdmin {
     Workers* workers;
     std::function<bool()> is_current;  // see backup::Context
     std::function<bool()> leads_controller;
+    bool is_disabled = false;  // the node has no bucket on purpose
   };
 
   explicit LocalBackup(NodeParts node);
@@ -79,6 +81,7 @@ class LocalBackup final : public BackupAdmin {
   const NodeParts node_;
   Executor& executor_;
   std::unique_ptr<Parts> parts_;  // null without a bucket
+  backup::MissingBucket missing_{executor_};
 
   bool is_started_ = false;
   bool is_stopped_ = false;

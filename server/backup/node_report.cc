@@ -67,6 +67,7 @@ void AddShard(const v1::NodeBackup& shard, v1::NodeBackup* report) {
   report->set_missed_records(report->missed_records() + shard.missed_records());
   report->set_tiered_partitions(report->tiered_partitions() + shard.tiered_partitions());
   report->set_waiting_compactions(report->waiting_compactions() + shard.waiting_compactions());
+  if (shard.coordinates_transactions()) report->set_coordinates_transactions(true);
   report->mutable_restored_groups()->MergeFrom(shard.restored_groups());
   if (!shard.problem().empty()) report->set_problem(shard.problem());
 }
@@ -90,6 +91,9 @@ void AddUse(bucket::Bucket& bucket, v1::NodeBackup* report) {
 v1::NodeBackup ReportOfShard(ShardReplicas& host, bool is_restoring) {
   v1::NodeBackup report;
   for (const GroupId group : host.Groups()) {
+    if (host.FindTransactions(group) != nullptr && host.Find(group)->replica().IsReadyLeader()) {
+      report.set_coordinates_transactions(true);
+    }
     Partition* partition = host.FindPartition(group);
     const BucketLeader* leader = partition == nullptr ? nullptr : partition->bucket_leader();
     if (leader == nullptr) continue;

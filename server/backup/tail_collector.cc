@@ -53,6 +53,7 @@ void TailCollector::Collect(const TailRequest& request, Callback<ShardTail> done
         ShardTail tail{.has_more = has_more_};
         AddPartitions(&tail);
         AddCoordinators(&tail);
+        AddDecisions(&tail);
         const ClusterMetadataPtr metadata = metadata_.Get();
         commits_.Write(host_, {*metadata, request_.date_ms, request_.report_bytes}, &tail.commits);
         done(std::move(tail));
@@ -127,6 +128,18 @@ void TailCollector::AddCoordinators(ShardTail* tail) {
     notes.Write(group, *coordinator, request_.date_ms, repeat_before_ms, &tail->notes);
     tail->claims.push_back({group, coordinator->replica().status().term, request_.date_ms});
     tail->needs_from_ms = std::min(tail->needs_from_ms, notes.needs_from_ms());
+  }
+}
+
+/// During a pause of this node another leader may have acknowledged commits.
+void TailCollector::AddDecisions(ShardTail* tail) const {
+  for (const GroupId group : host_.Groups()) {
+    if (host_.FindTransactions(group) == nullptr) continue;
+    const Replica& replica = host_.Find(group)->replica();
+    if (!replica.IsReadyLeader()) continue;
+    TailDirectory::Decisions* decisions = tail->notes.add_decisions();
+    decisions->set_group(group.value());
+    decisions->set_behind_ms(replica.RecentPauseUs() / 1000);
   }
 }
 

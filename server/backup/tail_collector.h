@@ -54,6 +54,7 @@ class TailCollector {
   void ReadRecords(const Led& led, Callback<Status> done);
   void AddPartitions(ShardTail* tail) const;
   void AddCoordinators(ShardTail* tail);
+  void AddDecisions(ShardTail* tail) const;
 
   ShardReplicas& host_;
   const bucket::Bucket& bucket_;

@@ -114,6 +114,8 @@ class Broker {
   /// The cluster is empty and its bucket holds a backup. Clients that outlived the former cluster
   /// must not have their topics created then, for that would rule out the restore.
   virtual bool AwaitsRestore() const { return false; }
+  /// The same, or the cluster is empty and has not been able to list its bucket yet.
+  virtual bool MayAwaitRestore() const { return AwaitsRestore(); }
   /// Where this node believes the leader to be.
   virtual std::optional<KnownLeader> KnownLeaderOf(const TopicPartition& where) const = 0;
   std::optional<NodeId> LeaderOf(const TopicPartition& where) const {

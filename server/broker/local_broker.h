@@ -43,6 +43,8 @@ class LocalBroker final : public Broker {
   void SetNodes(std::map<NodeId, NodeView> nodes);
   void SetAwaitsRestore(bool awaits) { awaits_restore_ = awaits; }
   bool AwaitsRestore() const override { return awaits_restore_; }
+  void SetAwaitsListing(bool awaits) { awaits_listing_ = awaits; }
+  bool MayAwaitRestore() const override { return awaits_listing_ || awaits_restore_; }
   HandoverWait& handovers() { return handovers_; }
   void AwaitHandovers(Callback<> done) override { handovers_.Await(metadata(), std::move(done)); }
 
@@ -124,6 +126,7 @@ class LocalBroker final : public Broker {
   const ClusterClock& date_;
   std::atomic<Controller*> controller_{nullptr};
   std::atomic<bool> awaits_restore_ = false;
+  std::atomic<bool> awaits_listing_ = false;
   LocalGroups groups_;
   LocalTransactions transactions_;
   LocalQueues queues_;

@@ -145,7 +145,11 @@ struct Config {
   } compaction;
 
   struct ObjectStorage {
-    std::string url;  // empty: no bucket
+    /// The operator says that the node is meant to have no bucket.
+    bool is_disabled() const { return url == "disabled"; }
+    bool has_bucket() const { return !url.empty() && !is_disabled(); }
+
+    std::string url;
     std::string endpoint;
     std::string region;
     std::string addressing = "auto";

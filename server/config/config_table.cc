@@ -386,7 +386,7 @@ std::vector<Option> ObjectStorageRows() {
   return {
       {"object_storage.url", "s3://BUCKET[/PREFIX]",
        "The bucket that holds the cluster's continuous backup and the old records of tiered "
-       "topics. The same on all nodes.",
+       "topics. The same on all nodes. To end a backup on purpose, write disabled.",
        FIELD(object_storage.url)},
       {"object_storage.endpoint", "URL",
        "The S3 server, as https://HOST[:PORT]. By default Amazon S3 in the region.",

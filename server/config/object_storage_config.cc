@@ -21,7 +21,7 @@ storage::S3Options S3OptionsOf(const Config::ObjectStorage& options) {
 void CheckObjectStorage(Config::ObjectStorage& options, std::vector<std::string>& problems) {
   // The other addresses are shown without a url too, so they are checked without one.
   storage::S3Options s3 = S3OptionsOf(options);
-  if (s3.url.empty()) s3.url = "s3://bucket";
+  if (!options.has_bucket()) s3.url = "s3://bucket";
   if (const auto address = storage::ResolveS3Address(s3); !address.ok()) {
     problems.push_back(address.error().message);
     for (std::string* url : {&options.url, &options.endpoint, &options.proxy, &options.sts_endpoint,
@@ -39,6 +39,7 @@ void CheckObjectStorage(Config::ObjectStorage& options, std::vector<std::string>
 }
 
 std::vector<std::string> ObjectStorageWarnings(const Config::ObjectStorage& options) {
+  if (options.is_disabled()) return {};
   if (options.url.empty()) {
     if (options.endpoint.empty() && options.credentials_file.empty()) return {};
     return {"object_storage.url: is not set, so nothing is backed up; write s3://BUCKET[/PREFIX]."};

@@ -10,7 +10,7 @@
 namespace jangada::server {
 
 Result<std::unique_ptr<storage::S3Store>> OpenBucket(const Config& config) {
-  if (config.object_storage.url.empty()) return std::unique_ptr<storage::S3Store>();
+  if (!config.object_storage.has_bucket()) return std::unique_ptr<storage::S3Store>();
   storage::S3Options options = S3OptionsOf(config.object_storage);
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;

@@ -121,7 +121,8 @@ void NodeServices::AssembleBackup(Workers* workers) {
       .date = date_,
       .workers = workers,
       .is_current = [this] { return !closed_ && controller_services_->controller().is_current(); },
-      .leads_controller = [this] { return controller_services_->replica().IsReadyLeader(); }});
+      .leads_controller = [this] { return controller_services_->replica().IsReadyLeader(); },
+      .is_disabled = config_.object_storage.is_disabled()});
   dispatcher_.SetBackup(backup_.get());
 }
 

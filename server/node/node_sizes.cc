@@ -17,7 +17,7 @@ Config FitCache(Config config, const Allowance& allowance) {
   int64_t& bytes = config.storage.cache_bytes;
   if (bytes == Config().storage.cache_bytes) bytes = std::min(bytes, allowance.memory_bytes / 32);
   int64_t& remote = config.object_storage.cache_bytes;
-  if (!config.object_storage.url.empty() && remote == Config().object_storage.cache_bytes) {
+  if (config.object_storage.has_bucket() && remote == Config().object_storage.cache_bytes) {
     remote = std::clamp<int64_t>(allowance.memory_bytes / 16, 32 << 20, remote);
   }
   return config;

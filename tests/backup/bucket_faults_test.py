@@ -8,7 +8,7 @@ import time
 import jangada
 from confluent_kafka import KafkaError
 
-from tests.backup import raw_kafka
+from tests.backup import raw_kafka, stock_clients
 from tests.backup.case import (
     PREFIX,
     QUICK_CHUNKS,
@@ -263,6 +263,45 @@ class BucketFaultsTest(BucketCase):
             self.assertEqual([text for text in (*hidden, self.bucket.identities.web_token) if text and text in shown],
                              [])
             cluster.stop()
+
+    def test_no_client_creates_a_topic_while_an_empty_cluster_cannot_list_its_bucket(self):
+        self.bucket.set_faults(away=True)
+        cluster = self.start()
+        await_backup(cluster.json, lambda status: status["nodes"][0]["problem"], "the listing to fail")
+        producer = stock_clients.producer(cluster, {})
+
+        def asks_for_topic():
+            return producer.list_topics("orders", PATIENCE).topics["orders"].partitions
+        self.assertFalse(asks_for_topic())
+        self.assertIn("bucket_unlisted", causes(cluster))
+        self.bucket.set_faults()
+        wait_until(asks_for_topic, PATIENCE, "the topic, since the bucket holds no backup", 0.2)
+        self.assertNotIn("bucket_unlisted", causes(cluster))
+
+    def test_a_cluster_that_has_had_a_backup_warns_without_its_bucket_unless_that_is_meant(self):
+        def warns_with(cluster, *settings):
+            cluster.stop()
+            cluster.start(settings=settings)
+            cluster.do("wait", "--ready")
+            produce(cluster, "events", ["served"])
+            return "backup_ended" in causes(cluster)
+
+        owner = self.start()
+        owner.create("events")
+        await_upload(owner.json)
+        self.assertTrue(warns_with(owner, "object_storage.url="))
+        wait_until(lambda: "the cluster has had a backup" in owner.members[1].log.read_text(), PATIENCE, "the log")
+        wait_until(lambda: 'jangada_troubles_total{kind="backup_ended"}' in owner.page(1, "/metrics"), PATIENCE,
+                   "the metric", 0.2)
+        self.assertFalse(warns_with(owner, "object_storage.url=disabled"))
+        self.assertEqual(owner.json("bucket", "status")["state"], "off")
+        self.assertFalse(warns_with(owner))
+        await_upload(owner.json)
+
+        rehearsal = self.start()
+        rehearsal.plan()
+        rehearsal.apply("--rehearse")
+        self.assertFalse(warns_with(rehearsal, "object_storage.url="))
 
     def test_a_wrong_bucket_key_or_region_is_named_and_the_node_serves_on(self):
         wrong_key = self.bucket.folder / "wrong-key"

@@ -8,7 +8,7 @@ from confluent_kafka.admin import AdminClient
 
 from tests.backup import raw_kafka, stock_clients
 from tests.backup.case import QUICK_CHUNKS, BucketCase, await_tiered, consume, listed_offset, produce
-from tests.fixture.backups import PATIENCE, await_upload, tiered
+from tests.fixture.backups import PATIENCE, await_upload, now_ms, tiered
 from tests.fixture.local_cluster import wait_until
 
 WRONG_BUCKET = "object_storage.url=s3://mistyped/logs"
@@ -69,6 +69,33 @@ class TransactionsTest(BucketCase):
         self.assertEqual((plan["aborted_transactions"], plan["tears"]), (1, []))
         self.assertIn("aborts 1 committed transaction", " ".join(text.split()))
         return restored
+
+    def test_a_plan_is_not_complete_beyond_a_commit_whose_coordinator_could_not_upload(self):
+        source = self.start(nodes=3)
+        source.do("topic", "create", "ledger", "--assignment", 1)
+        stock_clients.producer(source, {"transactional.id": "booker"})
+        source.do("partition", "move", "__transaction_state", 0, "--replicas", 3, "--wait")
+        await_upload(source.json)
+        source.stop(3)
+        source.start(3, settings=[WRONG_BUCKET])
+        producer = stock_clients.producer(source, {"transactional.id": "booker"})
+        producer.begin_transaction()
+        producer.produce("ledger", "payment")
+        producer.commit_transaction(PATIENCE)
+        committed_ms = now_ms()
+        wait_until(lambda: consume(source, "ledger"), PATIENCE, "the marker")
+        for value in ("first later record", "second later record"):
+            produce(source, "ledger", [value])
+            wait_until(lambda value=value: self.holders(value), PATIENCE, "a tail", 0.1)
+        reported_ms = source.json("bucket", "status")["complete_ms"] or 0
+        source.kill(1, 2, 3)
+
+        restored = self.start()
+        plan = restored.plan()
+        restored.apply("--force")
+        self.assertEqual(consume(restored, "ledger"), ["first later record", "second later record"])
+        self.assertLess(plan["complete_ms"], committed_ms)
+        self.assertLess(reported_ms, committed_ms)
 
     def test_a_transaction_whose_abort_is_in_a_damaged_tail_is_not_committed_by_the_next_one(self):
         source = self.start()

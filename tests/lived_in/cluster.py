@@ -189,9 +189,9 @@ class LivedInCluster(ClosedCluster):
         for thread in self.consumers:
             thread.start()
 
-    def accept_loss(self, since: float, tears_transactions: bool = False, marker_seconds: float = 0) -> None:
+    def accept_loss(self, since: float, tears_transactions: bool = False) -> None:
         """What was acknowledged from `since` (time.monotonic) until now may be gone. The cluster must be down."""
-        self.history.accept_loss(since, tears_transactions, marker_seconds)
+        self.history.accept_loss(since, tears_transactions)
         for feature in self.features:
             feature.on_records_lost()
 

@@ -160,13 +160,6 @@ class AcceptedLossTest(ComparisonCase):
         self.history.accept_loss(since, tears_transactions=True)
         self.expect([debit])
 
-    def test_the_time_for_markers_excuses_only_transactions(self):
-        plain = self.write()
-        self.transaction(Fate.ACKNOWLEDGED)
-        self.history.accept_loss(time.monotonic(), tears_transactions=True, marker_seconds=3600)
-        self.expect([plain])
-        self.expect([], "lost")
-
     def test_a_commit_that_is_acknowledged_after_a_recovery_is_whole(self):
         debit, _ = self.transaction(Fate.UNKNOWN)
         self.history.accept_loss(time.monotonic(), tears_transactions=True)

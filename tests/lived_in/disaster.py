@@ -33,9 +33,9 @@ def lose_all_disks_and_restore(cluster: LivedInCluster, on_empty: Callable[[], N
         cluster.start()
 
         plan = cluster.json("cluster", "restore", "--save", plan_file)
-        _check_plan(plan, max(promised_ms, killed_ms - 1000 * (MOST_LOST_SECONDS - MARKER_SECONDS)), kept_ms)
+        _check_plan(plan, max(promised_ms - 1000 * MARKER_SECONDS, killed_ms - 1000 * MOST_LOST_SECONDS), kept_ms)
         lost_seconds: float = (killed_ms - plan["complete_ms"]) / 1000
-        cluster.accept_loss(killed_at - lost_seconds, marker_seconds=MARKER_SECONDS)
+        cluster.accept_loss(killed_at - lost_seconds)
         on_empty()
         cluster.do("cluster", "restore", "--apply", plan_file, "--force")  # the owner wrote within the last minute
         cluster.await_caught_up()

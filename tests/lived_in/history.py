@@ -26,7 +26,6 @@ class Outcome:
     acknowledged_at: float | None = None  # by time.monotonic
     at_risk: bool = False  # a procedure that loses records may have removed it after it was read
     may_be_torn: bool = False
-    is_transaction: bool = False
 
     def acknowledge(self) -> None:
         self.acknowledged_at = time.monotonic()
@@ -36,7 +35,7 @@ class Outcome:
 
 def new_transaction() -> Outcome:
     """A transaction counts as aborted until its producer asks for the commit."""
-    return Outcome(Fate.ABORTED, is_transaction=True)
+    return Outcome(Fate.ABORTED)
 
 
 @dataclasses.dataclass(eq=False)
@@ -95,17 +94,13 @@ class History:
             if write.topic == topic:
                 del self.writes[write.id]
 
-    def accept_loss(self, since: float, tears_transactions: bool, marker_seconds: float = 0) -> None:
-        """The cluster may have lost what it acknowledged from `since` until now. Later answers bind it again.
-
-        A transaction whose decision is lost is safe only with its markers, `marker_seconds` after its answer.
-        """
+    def accept_loss(self, since: float, tears_transactions: bool) -> None:
+        """The cluster may have lost what it acknowledged from `since` until now. Later answers bind it again."""
         self.lost_at = time.monotonic()
         self.may_have_torn = tears_transactions
         for write in list(self.writes.values()):
             outcome = write.outcome
-            safe_before = since - marker_seconds if outcome.is_transaction else since
-            if outcome.acknowledged_at is None or outcome.acknowledged_at >= safe_before:
+            if outcome.acknowledged_at is None or outcome.acknowledged_at >= since:
                 outcome.at_risk = True
                 outcome.may_be_torn |= tears_transactions
                 if outcome.fate is Fate.ACKNOWLEDGED:

@@ -21,7 +21,8 @@ jangada_library(jangada_sim
 # Its bucket. A run and these parts use each other.
 jangada_library(jangada_sim_bucket
   SOURCES bucket/archive_reader.cc bucket/backup_model.cc bucket/bucket_plan.cc bucket/bucket_workload.cc bucket/chain.cc
-    bucket/chain_task.cc bucket/lost_objects.cc bucket/point_transactions.cc bucket/point_watch.cc bucket/restore_scene.cc bucket/restored_state.cc bucket/sim_bucket.cc
+    bucket/chain_task.cc bucket/complete_until.cc bucket/lost_objects.cc bucket/point_transactions.cc bucket/point_watch.cc
+    bucket/restore_scene.cc bucket/restored_state.cc bucket/sim_bucket.cc
   PUBLIC jangada_sim
   PRIVATE jangada_log)
 target_link_libraries(jangada_sim PUBLIC jangada_sim_bucket)

@@ -38,7 +38,7 @@
       {{- fail (printf "objectStorage.%s needs objectStorage.url." $name) -}}
     {{- end -}}
   {{- end -}}
-{{- else if not (regexMatch "^s3://[A-Za-z0-9._-]{3,255}(/[^@?]*)?$" $bucket.url) -}}
+{{- else if not (regexMatch "^(disabled|s3://[A-Za-z0-9._-]{3,255}(/[^@?]*)?)$" $bucket.url) -}}
   {{- fail "Write objectStorage.url as s3://BUCKET[/PREFIX]. A server's address goes into objectStorage.endpoint, and keys into the Secret of objectStorage.credentials." -}}
 {{- else if not (regexMatch "^((?i)https?://[^/@?]+/*)?$" ($bucket.endpoint | default "")) -}}
   {{- fail "Write objectStorage.endpoint as https://HOST[:PORT], without a path or a password." -}}

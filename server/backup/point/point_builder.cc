@@ -141,6 +141,7 @@ void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& dire
     group.is_chosen = true;
   }
   if (!wants_all_) return;
+  point_.known.Add(date_ms, directory, point_.image.next_group);
   const bool is_later = HasLaterPositions(date_ms, directory);
   for (const auto& note : directory.partitions()) AddNote(note, date_ms, is_later);
   for (const auto& note : directory.offsets()) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "server/backup/point/known_dates.h"
 #include "server/backup/tail.h"
 #include "server/bucket/commit_watermark.h"
 #include "server/partition/bucket/restorer.h"
@@ -118,6 +119,7 @@ struct RestorePoint {
       {};  // those that tails behind positions_ms have
   std::map<GroupId, Positions> positions = {};
   Transactions transactions = {};
+  KnownDates known = {};
   std::map<NodeId, int64_t> last_tails = {};
   std::vector<Piece> pieces = {};          // see PointQuery::locates
   std::set<GroupId> unlisted_groups = {};  // tails name them, and they are newer than the image

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/busy_mark.h"
+#include "base/timer.h"
 #include "server/backup/context.h"
 
 namespace jangada::server::backup {
@@ -21,11 +22,16 @@ class BackupDiscovery {
   const std::string& problem() const { return problem_; }
 
  private:
+  /// Tells the broker and status what the node holds back.
+  void Publish();
+
   const Context& context_;
   BusyMark listing_;
   bool has_asked_ = false;         // and got an answer or an error
   std::optional<bool> has_found_;  // another cluster's backup
   std::string problem_;
+  Timer patience_{context_.executor};  // runs from the first listing that fails
+  bool is_patient_ = true;
 };
 
 }  // namespace jangada::server::backup

@@ -30,6 +30,29 @@ const char* Describe(PartitionPoint::Lack lack) {
   return "";
 }
 
+/// A transaction that is open at the partition's end may have been committed: its producer gets the
+/// answer before the markers are written.
+bool MayLoseCommits(const PartitionPoint& partition) {
+  return partition.stable_offset.has_value() || !partition.backup->dropped.empty();
+}
+
+/// The restore keeps every commit that was acknowledged before this date.
+int64_t CommitsCompleteMs(const RestorePoint& point) {
+  const std::vector<int64_t>& dropped_ms = point.transactions.dropped_ms;
+  const int64_t known_ms = point.known.CommitsMs();
+  return dropped_ms.empty() ? known_ms : std::min(known_ms, dropped_ms.front());
+}
+
+/// The date from which an operator replays. It is only reported, and changes no restore.
+int64_t CompleteUntilMs(const RestorePoint& point) {
+  const int64_t records_ms = std::min(point.complete_ms, point.known.TopicsMs(point.image_ms));
+  const bool may_lose_commits = !point.transactions.dropped_ms.empty() ||
+                                std::ranges::any_of(point.partitions, [](const auto& one) {
+                                  return MayLoseCommits(one.second);
+                                });
+  return may_lose_commits ? std::min(records_ms, CommitsCompleteMs(point)) : records_ms;
+}
+
 void AddTopic(const RestorePoint& point, const TopicInfo& topic, const ClusterMetadata& metadata,
               v1::RestorePlan* plan) {
   v1::RestorePlan::Topic* to = plan->add_topics();
@@ -46,7 +69,9 @@ void AddTopic(const RestorePoint& point, const TopicInfo& topic, const ClusterMe
     line->set_partition(info.partition);
     line->set_log_start_offset(backup.log_start_offset);
     line->set_end_offset(backup.end_offset);
-    line->set_complete_ms(partition.complete_ms);
+    line->set_complete_ms(MayLoseCommits(partition)
+                              ? std::min(partition.complete_ms, CommitsCompleteMs(point))
+                              : partition.complete_ms);
     line->set_missing(Describe(partition.lack));
     to->set_bytes(to->bytes() + backup.chunks.index().Bytes(backup.log_start_offset) +
                   partition.piece_bytes);
@@ -105,7 +130,7 @@ v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadat
   plan.set_source_cluster_id(point.image.cluster_id.ToString());
   plan.set_generation(point.query.generation);
   plan.set_until_ms(std::max(point.newest_ms, point.image_ms));
-  plan.set_complete_ms(point.complete_ms);
+  plan.set_complete_ms(CompleteUntilMs(point));
   plan.set_positions_ms(point.positions_ms);
   plan.set_repeats_from_ms(point.repeats_from_ms);
   plan.set_first_term(FirstTermOf(point));

@@ -118,7 +118,7 @@ std::map<std::string, Code> ToCreate(const Call<MetadataRequest>& call) {
   std::map<std::string, Code> names;
   const MetadataRequest& request = call.request;
   const bool allowed = call.shared().auto_create_topics.load() && request.allow_auto_topic_creation;
-  if (!allowed || !request.topics || call.broker().AwaitsRestore()) return names;
+  if (!allowed || !request.topics || call.broker().MayAwaitRestore()) return names;
   const ClusterView view(call);
   const Gate describing(call);
   Gate creating(call, kNeeds<CreateTopicsRequest>);

@@ -220,6 +220,46 @@ TEST_F(PlanOfTails, APartitionThatIsNewerThanTheImageIsMissingAndNotPurged) {
   EXPECT_EQ(Plan().aborted_transactions(), 0);
 }
 
+TEST_F(PlanOfTails, ItIsCompleteOnlyUntilTheFirstCommitThatItAborts) {
+  AddTailOfOrders(kNowMs);
+  AddTail(kNowMs, {kLagging});
+  CommitsMessage commits;
+  commits.add_logs()->set_group(9);
+  CommitsMessage::Commit* decision = commits.mutable_logs(0)->add_commits();
+  WriteStamp({9, 1, 1}, decision->mutable_stamp());
+  decision->set_date_ms(kNowMs - 4'000);
+  decision->add_participants(kOrders.value());
+  ledger_.Add(commits, {});
+  EXPECT_EQ(Plan().complete_ms(), kNowMs - 4'000);
+  EXPECT_EQ(point_.complete_ms, kNowMs);  // saved plans are checked against this date
+}
+
+TEST_F(PlanOfTails, AnOpenTransactionMayHaveCommittedSinceTheLastTailOfAnyCoordinator) {
+  const auto coordinate = [](TailDirectory& tail, uint64_t group) {
+    tail.set_transaction_coordinators(2);
+    tail.add_decisions()->set_group(group);
+  };
+  TailDirectory& orders = AddTailOfOrders(kNowMs);
+  coordinate(orders, 8);
+  AddTail(kNowMs, {kLagging}).set_transaction_coordinators(2);
+  AddTail(kNowMs - 25'000, {kLagging});  // from before there were coordinators
+  EXPECT_EQ(Plan().complete_ms(), kNowMs);
+  orders.mutable_partitions(0)->set_stable_offset(0);
+  EXPECT_EQ(Plan().complete_ms(), kNowMs - 25'000);
+  coordinate(AddTail(kNowMs - 20'000, {kLagging}), 9);
+  const v1::RestorePlan plan = Plan();
+  EXPECT_EQ(plan.complete_ms(), kNowMs - 20'000);
+  EXPECT_EQ(Line(plan, "orders").complete_ms(), kNowMs - 20'000);
+  EXPECT_EQ(Line(plan, "lagging").complete_ms(), kNowMs);
+}
+
+TEST_F(PlanOfTails, ItIsCompleteOnlyUntilATopicWasCreatedThatTheImageLacks) {
+  AddTailOfOrders(kNowMs).set_next_group(image_.next_group + 1);
+  AddTail(kNowMs - 1'000, {kLagging}).set_next_group(image_.next_group + 1);
+  for (const int64_t ago_ms : {5'000, 10'000}) AddTailOfOrders(kNowMs - ago_ms);
+  EXPECT_EQ(Plan().complete_ms(), kNowMs - 5'000);
+}
+
 TEST_F(PlanOfTails, AfterAForcedWatermarkOnlyPartitionsThatAreBehindMayTear) {
   AddTailOfOrders(kNowMs).mutable_watermark()->set_forced_ms(kNowMs - 200'000);
   AddTail(kNowMs - 300'000, {kLagging});

@@ -123,6 +123,21 @@ class TieredPartition : public ::testing::Test, public Judge {
   Director director_{cluster_, Random(TestSeed(1))};
 };
 
+class EmptyCluster : public TieredPartition {
+  void SetUp() override {}
+};
+
+TEST_F(EmptyCluster, WithholdsOnlyTopicsAndOnlyForFiveMinutesWhileItCannotListItsBucket) {
+  bucket_.SendAway(SimBucket::kAllClients, 3'600 * kSecond);
+  SimNode& node = cluster_.node(NodeId(1));
+  node.Start();
+  director_.RunFor(290 * kSecond);
+  EXPECT_TRUE(node.broker().MayAwaitRestore());
+  EXPECT_FALSE(node.broker().AwaitsRestore());
+  director_.RunFor(30 * kSecond);
+  EXPECT_FALSE(node.broker().MayAwaitRestore());
+}
+
 // Its peers might have chosen another leader, of whose records it knows nothing.
 TEST_F(TieredPartition, ALeaderDoesNotVouchForAPauseUntilItWouldKnowOfASuccessor) {
   Write({NowMs()});

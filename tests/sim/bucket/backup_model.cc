@@ -42,6 +42,9 @@ BackupModel::BackupModel(ClientContext& context, Cluster& cluster, const Nemesis
         if (topic == nullptr) return;
         if (topic->kind == server::TopicKind::kGroups) OnGroupsEntry(group, entry);
         if (topic->kind == server::TopicKind::kRecords) OnPartitionEntry(*topic, group, entry);
+        if (topic->kind == server::TopicKind::kTransactions) {
+          decided_at_[{group.value(), entry.term, entry.index}] = context_.NowMs();
+        }
       });
 }
 
@@ -61,6 +64,11 @@ void BackupModel::Sample() {
     const int64_t end = cluster_.node(*leader).FindPartition(group)->high_watermark();
     if (end > known) partition.acknowledged[context_.NowMs()] = end;
   }
+}
+
+std::optional<int64_t> BackupModel::DecidedAt(const storage::CommitStamp& stamp) const {
+  const auto found = decided_at_.find(stamp);
+  return found == decided_at_.end() ? std::nullopt : std::optional(found->second);
 }
 
 // ---- positions ----
@@ -157,6 +165,8 @@ void BackupModel::OnPartitionEntry(const server::TopicInfo& topic, GroupId group
     partition.terms[entry.base_offset] = entry.term;
     partition.bytes_before[entry.base_offset] = partition.bytes;
     producers_.insert(storage::ReadBatchHeader(entry.payload.view()).value().producer_id);
+    const std::optional<storage::Marker> marker = storage::DecodeMarker(entry.payload.view());
+    if (marker && marker->commit) partition.commits[marker->first_offset] = marker->stamp;
   }
   partition.bytes += std::ssize(entry.payload) + kRowBytes;
   partition.log.Append(entry);

@@ -24,6 +24,7 @@
 
 #include "server/bucket/chunk.h"
 #include "server/groups/coordinator_state.h"
+#include "storage/record_batch/marker.h"
 #include "tests/sim/bucket/sim_bucket.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
@@ -39,10 +40,11 @@ struct PartitionModel {
   int32_t partition = 0;
   CompactedLog log;
   server::bucket::BucketState chunks;
-  std::map<int64_t, raft::Term> terms;          // by the first offset that each wrote
-  std::map<int64_t, int64_t> acknowledged;      // the leader's high watermark at some dates
-  std::map<std::string, int64_t> queue_states;  // encoded, and when each was first committed
-  std::map<int64_t, int64_t> bytes_before;      // of all entries, at the offsets of batches
+  std::map<int64_t, raft::Term> terms;              // by the first offset that each wrote
+  std::map<int64_t, int64_t> acknowledged;          // the leader's high watermark at some dates
+  std::map<int64_t, storage::CommitStamp> commits;  // by the first offset of each transaction
+  std::map<std::string, int64_t> queue_states;      // encoded, and when each was first committed
+  std::map<int64_t, int64_t> bytes_before;          // of all entries, at the offsets of batches
   int64_t bytes = 0;
   std::map<std::string, int64_t> first_offsets;  // of all chunks that have joined an index
 
@@ -85,6 +87,8 @@ class BackupModel {
   std::set<std::string> AllNamed() const;
   /// When that offset was first committed there; nullopt: never.
   std::optional<int64_t> CommittedAt(const Position& position, int64_t offset) const;
+  /// When a quorum had the commit's decision, from which moment its producer may get the answer.
+  std::optional<int64_t> DecidedAt(const storage::CommitStamp& stamp) const;
   /// The present offsets.
   std::map<Position, int64_t> Positions() const;
   bool HasSeenProducer(int64_t id) const { return producers_.contains(id); }
@@ -119,6 +123,7 @@ class BackupModel {
   std::map<std::string, Chunk> chunks_;  // that have ever joined an index
   std::map<GroupId, server::groups::CoordinatorState> coordinators_;
   std::map<std::pair<Position, int64_t>, int64_t> committed_at_;
+  std::map<storage::CommitStamp, int64_t> decided_at_;
   std::set<int64_t> producers_;
   std::function<void(const std::string& key)> on_chunk_;
 };

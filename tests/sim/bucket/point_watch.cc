@@ -10,6 +10,7 @@
 #include "server/bucket/envelope.h"
 #include "server/controller/records.h"
 #include "tests/sim/bucket/chain_task.h"
+#include "tests/sim/bucket/complete_until.h"
 #include "tests/sim/bucket/point_transactions.h"
 
 namespace jangada::sim {
@@ -204,6 +205,19 @@ void PointWatch::Judge(const Objects& objects, const Point& point, const v1::Res
     }
   }
   if (!context_.world.stopped()) JudgeTransactions(point, plan);
+  if (!context_.world.stopped()) JudgeCompleteUntil(point, plan);
+}
+
+/// A leader learns late that it was replaced.
+int64_t PointWatch::ClaimErrorMs() const {
+  return context_.swarm.bucket.tuning.positions_margin_ms + clock_error_ms_;
+}
+
+void PointWatch::JudgeCompleteUntil(const Point& point, const v1::RestorePlan& plan) {
+  const auto loss = FindUnannouncedLoss(point, plan, model_, ClaimErrorMs());
+  if (!loss) return;
+  Fail("plan-incomplete", point, loss->group,
+       "it lacks " + loss->what + ", and its plan is complete until " + Moment(plan.complete_ms()));
 }
 
 void PointWatch::JudgeTransactions(const Point& point, const v1::RestorePlan& plan) {
@@ -257,9 +271,7 @@ void PointWatch::JudgeRecords(const Objects& objects, const Point& point, GroupI
   if (!held.records.empty()) {
     model_.Report("a restore point", model, model.log.JudgeReplica(held, /*cleaned_to=*/0));
   }
-  // A leader learns late that it was replaced.
-  const int64_t error_ms = context_.swarm.bucket.tuning.positions_margin_ms + clock_error_ms_;
-  const int64_t acknowledged = model.AcknowledgedBefore(partition.complete_ms - error_ms);
+  const int64_t acknowledged = model.AcknowledgedBefore(partition.complete_ms - ClaimErrorMs());
   if (backup.end_offset >= acknowledged) return;
   fail("point-incomplete", "it ends at " + std::to_string(backup.end_offset) + ", and " +
                                std::to_string(acknowledged) + " was acknowledged long before " +

@@ -4,6 +4,7 @@
 //   object-overwritten  a key gets other contents
 //   point-damaged       a moment within delete_delay_ms needs an object that the bucket lacks
 //   point-incomplete    it lacks a record that was acknowledged before its complete_ms
+//   plan-incomplete     it lacks a record or a commit from before its plan's `complete until`
 //   position-ahead      a group's offset or a queue's state was never committed, or only after
 //                       complete_ms, so that the work done for it may be lost
 //   cleaned-too-far     compaction has counted on a transaction that it drops
@@ -58,6 +59,9 @@ class PointWatch {
 
   Point AddTails(const Objects& objects, Point point) const;
   void JudgeTransactions(const Point& point, const v1::RestorePlan& plan);
+  void JudgeCompleteUntil(const Point& point, const v1::RestorePlan& plan);
+  /// By so much a date up to which something is complete may be too late.
+  int64_t ClaimErrorMs() const;
   void Fail(const char* rule, const Point& point, GroupId group, const std::string& what);
   void JudgeRecords(const Objects& objects, const Point& point, GroupId group);
   /// Returns the offset up to which they continue `held`, and adds their records to it.
