@@ -90,6 +90,7 @@ void Consumer::Impl::Assign(const TopicPartition& where, const Start& start) {
   partition.start = start.offset().has_value() ? std::nullopt : std::optional(start);
   partition.next_offset = start.offset().value_or(0);
   partition.paused = false;
+  if (!start.offset() || start.topic_id() != partition.topic_id) partition.cluster_id.clear();
   partition.topic_id = start.topic_id();
   Renew(where, &partition);
   Continue(where, &partition);
@@ -266,7 +267,8 @@ void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
                          .max_bytes = FetchBytes(),
                          .max_wait_ms = options_.max_wait_ms,
                          .isolation = options_.isolation,
-                         .topic_id = partition->topic_id};
+                         .topic_id = partition->topic_id,
+                         .cluster_id = partition->cluster_id};
   core_.wire.Fetch(leader, query, options_.max_wait_ms + options_.try_timeout_ms,
                    [self = weak_from_this(), where, generation = partition->generation,
                     leader](Reply<Fetched> reply) {
@@ -286,6 +288,7 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
   ahead_.set_trouble(where, {});
   Fetched& fetched = reply.value();
   if (partition->topic_id.empty()) partition->topic_id = fetched.topic_id;
+  if (partition->cluster_id.empty()) partition->cluster_id = fetched.cluster_id;
   const auto end = EndOf(where, fetched, partition->next_offset);
   if (!end.ok()) return Fail(where, end.error());
   if (*end > partition->next_offset) {
@@ -355,11 +358,31 @@ void Consumer::Impl::Fail(const TopicPartition& where, const Error& error) {
   const uint64_t generation = partitions_.at(where).generation;
   Drop(where);
   Error named = error;
-  if (error.code == ErrorCode::kOffsetOutOfRange) {
+  if (error.code == ErrorCode::kOffsetOutOfRange || error.code == ErrorCode::kFailedPrecondition) {
     named.message = "partition " + std::to_string(where.partition) + " of '" + where.topic +
                     "': " + error.message;
   }
   ahead_.Push({.where = where, .generation = generation, .batches = {}, .error = named});
+}
+
+/// A topic is also missing while its cluster awaits a restore, which only a fetch is told.
+void Consumer::Impl::FailAsLost(const TopicPartition& where, const Partition& partition,
+                                const Error& lost) {
+  if (partition.cluster_id.empty() || lost.code != ErrorCode::kUnknownTopic)
+    return Fail(where, lost);
+  const FetchQuery query{.where = where,
+                         .offset = partition.next_offset,
+                         .max_bytes = 1,
+                         .topic_id = partition.topic_id,
+                         .cluster_id = partition.cluster_id};
+  auto on_reply = [self = weak_from_this(), where, generation = partition.generation,
+                   lost](const Reply<Fetched>& reply) {
+    const auto impl = self.lock();
+    if (impl == nullptr || impl->Find(where, generation) == nullptr) return;
+    const bool is_restore = !reply.ok() && reply.error().code == ErrorCode::kFailedPrecondition;
+    impl->Fail(where, is_restore ? reply.error() : lost);
+  };
+  core_.wire.Fetch(core_.nodes.Next(), query, core_.options.try_timeout_ms, std::move(on_reply));
 }
 
 void Consumer::Impl::Polled(const TopicPartition& where, uint64_t generation, size_t bytes) {
@@ -389,7 +412,7 @@ void Consumer::Impl::OnMetadata(const std::string& name) {
   for (const TopicPartition& where : of_topic) {
     Partition& partition = partitions_.at(where);
     if (const auto lost = Lost(where, &partition, gone)) {
-      Fail(where, *lost);
+      FailAsLost(where, partition, *lost);
     } else {
       Continue(where, &partition);
     }

@@ -54,6 +54,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
     Executor::TimerId timer = 0;
     Backoff backoff;
     std::string topic_id;               // empty: not known yet
+    std::string cluster_id;             // that `next_offset` belongs to; empty: not known yet
     std::optional<Error> out_of_range;  // why `start` is asked for: to go on where that is greater
   };
   struct Topic {
@@ -81,6 +82,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
   void RetryLater(const TopicPartition& where, Partition* partition);
   void ContinueLater(const TopicPartition& where, Partition* partition, int64_t delay_us);
   void Fail(const TopicPartition& where, const Error& error);
+  void FailAsLost(const TopicPartition& where, const Partition& partition, const Error& lost);
   void Polled(const TopicPartition& where, uint64_t generation, size_t bytes);
   void OnMetadata(const std::string& name);
   void ExpandTopic(const std::string& name, bool gone);

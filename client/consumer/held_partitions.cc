@@ -18,6 +18,11 @@ std::string Named(const TopicPartition& where) {
   return "partition " + std::to_string(where.partition) + " of '" + where.topic + "'";
 }
 
+/// The topic was deleted, or the cluster was restored. Then only the group's offsets still count.
+bool VoidsPosition(const Error& error) {
+  return error.code == ErrorCode::kUnknownTopic || error.code == ErrorCode::kFailedPrecondition;
+}
+
 Error NotHeld(const TopicPartition& where) {
   return {ErrorCode::kNotFound, Named(where) + " is not assigned to this consumer"};
 }
@@ -188,7 +193,7 @@ Result<ConsumedRecords> HeldPartitions::Poll(int64_t timeout_ms) {
     return polled;
   }
   OnFailure(polled.error());
-  if (polled.error().code == ErrorCode::kUnknownTopic) return ConsumedRecords();
+  if (VoidsPosition(polled.error())) return ConsumedRecords();
   return polled;
 }
 
@@ -208,8 +213,11 @@ void HeldPartitions::OnFailure(const Error& error) {
   for (auto& [where, partition] : held_) {
     if (partition.state != State::kReading || std::ranges::binary_search(read, where)) continue;
     partition.state = State::kFailed;
-    if (error.code != ErrorCode::kUnknownTopic) continue;
-    // The next topic of this name is read from the group's offsets in that topic.
+    if (!VoidsPosition(error)) continue;
+    if (error.code == ErrorCode::kFailedPrecondition) {
+      core_.Warn("after a restore of the cluster, group '" + options_.group + "' reads " +
+                 Named(where) + " from its restored offset");
+    }
     if (partition.has_uncommitted_records) has_lost_records_ = true;
     KeepOrigin(where, &partition);
     partition = {.paused = partition.paused};

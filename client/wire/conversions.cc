@@ -250,7 +250,8 @@ Fetched ToFetched(v1::FetchResponse& response) {
                   .high_watermark = response.high_watermark(),
                   .log_start_offset = response.log_start_offset(),
                   .may_have_holes = response.has_last_stable_offset(),
-                  .topic_id = response.topic_id()};
+                  .topic_id = response.topic_id(),
+                  .cluster_id = response.cluster_id()};
   for (std::string& batch : *response.mutable_batches()) {
     fetched.batches.emplace_back(std::move(batch));
   }

@@ -24,6 +24,7 @@ void Wire::Fetch(const std::string& node, const FetchQuery& query, int64_t timeo
   request.set_topic(query.where.topic);
   request.set_partition(query.where.partition);
   request.set_topic_id(query.topic_id);
+  request.set_cluster_id(query.cluster_id);
   request.set_offset(query.offset);
   request.set_max_bytes(query.max_bytes);
   request.set_min_bytes(query.max_wait_ms > 0 ? 1 : 0);

@@ -37,7 +37,8 @@ struct FetchQuery {
   int32_t max_bytes = 0;
   int64_t max_wait_ms = 0;
   Isolation isolation = Isolation::kReadCommitted;
-  std::string topic_id = {};  // empty: whichever topic has the name
+  std::string topic_id = {};    // empty: whichever topic has the name
+  std::string cluster_id = {};  // empty: whichever cluster answers
 };
 
 struct Fetched {
@@ -47,6 +48,7 @@ struct Fetched {
   int64_t log_start_offset = 0;
   bool may_have_holes = false;  // the node knows transactions, and perhaps compaction
   std::string topic_id = {};    // empty from older nodes
+  std::string cluster_id = {};  // the same
 };
 
 /// A pipelined produce to one node. Dropping it cancels what is under way; no callback comes after

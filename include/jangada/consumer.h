@@ -117,7 +117,8 @@ class Consumer {
   /// stored. None when the timeout passed. Blocks up to `timeout_ms`.
   /// An error ends the reading of one partition, which its message names; the others go on:
   /// kUnknownTopic (also: deleted, or deleted and recreated), kOffsetOutOfRange, kDataCorrupt (a
-  /// batch failed its CRC, or offsets are missing), kInvalidArgument (the consumer's options).
+  /// batch failed its CRC, or offsets are missing), kInvalidArgument (the consumer's options),
+  /// kFailedPrecondition (the cluster was restored from a backup, so the position is void).
   /// Transient errors (no leader, a broken connection) are retried.
   Result<ConsumedRecords> Poll(int64_t timeout_ms);
 

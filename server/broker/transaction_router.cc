@@ -5,7 +5,9 @@
 
 #include "base/gather.h"
 #include "server/broker/limits.h"
+#include "server/broker/transaction_broker.h"
 #include "server/broker/transaction_messages.h"
+#include "server/cluster/backup_state.h"
 #include "server/cluster/fields.h"
 #include "server/groups/partition_of_group.h"
 
@@ -112,6 +114,12 @@ void TransactionRouter::SendQuestion(const TransactionQuestion& question,
                                      Callback<Result<Admission>> done) {
   const std::optional<GroupId> shard =
       ShardOfTransactionalId(*metadata(), question.transactional_id);
+  // A producer that has outlived a restore asks for no coordinator, and the restored cluster has
+  // none yet. Without one to tell it that it is unknown, it would retry until its time-out.
+  if (const auto backup = shard ? nullptr : metadata()->backup; backup && backup->restore) {
+    context_.broker.transactions().FindCoordinator(question.transactional_id,
+                                                   [](const Result<NodeId>&) {});
+  }
   const auto leader = shard ? context_.leaders.Find(*shard) : std::nullopt;
   if (!leader) return done(Error{ErrorCode::kUnavailable, "no node is known to be it"});
   if (leader->leader == context_.broker.self()) {

@@ -168,7 +168,9 @@ FetchResult Fetcher::ResultOf(const Fetch& fetch, const std::vector<raft::Entry>
     if (!fetch.at_least_one_batch && entry.payload.size() > fetch.max_bytes) break;
     result.batches.push_back({.base_offset = entry.base_offset,
                               .leader_epoch = static_cast<int32_t>(entry.term),
-                              .bytes = entry.payload});
+                              .bytes = entry.payload,
+                              .is_restored = core_.options().is_restored &&
+                                             state_.EpochOf(EndOf(entry) - 1) == kRestoredEpoch});
   }
   return result;
 }

@@ -85,10 +85,14 @@ struct FetchRequest {
   std::shared_ptr<quotas::DownloadGate> downloads = {};
 };
 
+/// The epoch of all restored records. No reader of the former cluster knows an earlier one.
+inline constexpr int32_t kRestoredEpoch = 1;
+
 struct FetchedBatch {
   int64_t base_offset = 0;
   int32_t leader_epoch = 0;
-  Bytes bytes;  // as stored: storage::WithBatchOffset makes what a client must see
+  Bytes bytes;               // as stored: storage::WithBatchOffset makes what a client must see
+  bool is_restored = false;  // it was written before the restore from a bucket
 };
 
 /// The transactional batches of a producer from `first_offset` up to its next marker.

@@ -131,7 +131,8 @@ class BackupCommandsTest(CliTest):
         self.assertEqual(json.loads(self.plan.read_text()), plan)
         self.assertRegex(table, rf"(?m)^{topic} +2 +1 +30 ")
         self.assertRegex(table, r"(?m)^scratch/0 +1 +1 +\w")
-        for loss in ("The last seconds are lost", "get their offsets again", "restored whole"):
+        for loss in ("transactional producers", "state.dir",
+                     "The last seconds are lost", "get their offsets again", "restored whole"):
             self.assertIn(loss, " ".join(table.split()))
 
         apply = ("cluster", "restore", "--apply", str(self.plan))

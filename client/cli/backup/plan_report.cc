@@ -112,9 +112,17 @@ std::string Repeats(const v1::RestorePlan& plan, bool color) {
 std::string Losses(const v1::RestorePlan& plan, bool color) {
   return PlanParagraph(std::string(plan.goes_back() ? "All that came later is lost"
                                                     : "The last seconds are lost") +
-                       ": records that were acknowledged after " + DateText(plan.complete_ms()) +
+                       ": records and commits that were acknowledged after " +
+                       DateText(plan.complete_ms()) +
                        " may be missing, and new records get their offsets again.") +
          Transactions(plan) + Repeats(plan, color);
+}
+
+std::string Preparations() {
+  return PlanParagraph(
+      "Before applications reach the restored cluster, stop all consumers and transactional "
+      "producers, and delete the state.dir of each Kafka Streams instance. Their positions and "
+      "local state may hold work that the restore gives up.");
 }
 
 std::string NextStep(const v1::RestorePlan& plan, const std::string& saved_as) {
@@ -139,7 +147,7 @@ std::string NextStep(const v1::RestorePlan& plan, const std::string& saved_as) {
 std::string RestorePlanText(const v1::RestorePlan& plan, const std::string& saved_as, bool color) {
   std::string text = Heading(plan) + TopicTable(plan, color) + MissingTable(plan, color);
   for (const std::string& warning : plan.warnings()) text += PlanParagraph("Warning: " + warning);
-  return text + Losses(plan, color) + NextStep(plan, saved_as);
+  return text + Losses(plan, color) + Preparations() + NextStep(plan, saved_as);
 }
 
 }  // namespace jangada::client

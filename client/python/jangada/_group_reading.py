@@ -1,6 +1,7 @@
 """A consumer's reading of some of its partitions. It hands back those that fail, and the others go on."""
 
 import contextlib
+import functools
 from collections.abc import Generator, Iterator, Mapping, Sequence
 from datetime import datetime, timezone
 
@@ -62,6 +63,7 @@ class GroupReading(Reading):
         self._trails = trails
         self._patience = patience
         self._is_new = True
+        self._first_cluster_id = functools.cache(nodes.ask_cluster_id)
 
     def items(self, handle: StreamHandle) -> Generator[Piece | Setback, None, None]:
         deserializers = self._group_options.deserializers
@@ -90,7 +92,7 @@ class GroupReading(Reading):
             yield from self._locate(sorted(unknown), handle)
         for where in self._positions if self._is_new and not handle.is_cancelled else ():
             if (trail := self._trails.get(where)) is None or trail.topic_id != topics[where.topic].topic_id:
-                self._trails[where] = Trail(topics[where.topic].topic_id)
+                self._trails[where] = Trail(topics[where.topic].topic_id, self._first_cluster_id())
         doubtful = {where: trail for where in self._positions if (trail := self._trails.get(where))
                     and (self._is_new or was_broken or trail.has_grown)}
         yield from self._check(doubtful, topics, unknown)
@@ -100,6 +102,10 @@ class GroupReading(Reading):
         holding, start = self._holding, self._group_options.start
         topic_ids = dict(self.topic_ids)
         found = committed_offsets(self._nodes, self._group_options.subscribe.group, unknown, topic_ids)
+        for where in found:
+            # A restore takes the group's offsets back too, and other members may have advanced them since.
+            if (trail := self._trails.get(where)) and trail.cluster_id != self._first_cluster_id():
+                self._trails.pop(where, None)
         new = [where for where in unknown
                if start != "beginning" and holding.resumes_at(where, found.get(where)) is None]
         origins = holding.first_starts.origins(new, topic_ids)

@@ -271,6 +271,13 @@ class Nodes:
     def describe(self, topic: str) -> admin_pb2.Topic:
         return self.describe_all([topic])[0]
 
+    def ask_cluster_id(self) -> str:
+        """A restore changes it, and keeps the ids of topics."""
+        def attempt(node: Node, seconds: float) -> str:
+            return node.admin.DescribeCluster(admin_pb2.DescribeClusterRequest(), timeout=seconds).cluster_id
+
+        return self.call(attempt)
+
     def describe_all(self, topics: Iterable[str], timeout: float | None = None) -> Sequence[admin_pb2.Topic]:
         request = admin_pb2.DescribeTopicsRequest(names=topics)
         try:

@@ -101,6 +101,7 @@ class Reading:
                  ends: Mapping[TopicPartition, int] | None = None, takes_new_partitions: bool = False) -> None:
         """A position of None is the beginning, wherever retention has moved it. Without `ends` it never ends."""
         self.topic_ids: dict[str, str] = {}
+        self.cluster_id = ""  # that the positions belong to; with it, a restore ends the reading
         self._nodes = nodes
         self._positions = dict(positions)  # of the partitions that have not ended
         self._options = options
@@ -115,8 +116,24 @@ class Reading:
 
     def _prepare(self, handle: StreamHandle, was_broken: bool) -> Iterator[Piece | Setback]:
         """Before each stream."""
-        self._refresh_topics()
+        try:
+            self._refresh_topics()
+        except JangadaError as error:
+            if error.code == "UNKNOWN_TOPIC":
+                self._check_not_restored()
+            raise
         return iter(())
+
+    def _check_not_restored(self) -> None:
+        """A topic is also missing while its cluster awaits a restore, which only a read is told."""
+        topic, partition = next(iter(self._positions))
+        request = log_pb2.FetchRequest(topic=topic, partition=partition, topic_id=self.topic_ids.get(topic, ""),
+                                       cluster_id=self.cluster_id, isolation=ISOLATIONS[self._options.isolation])
+        try:
+            self._nodes.call(lambda node, seconds: node.log.Fetch(request, timeout=seconds))
+        except JangadaError as error:
+            if error.code == "FAILED_PRECONDITION":
+                raise error from None
 
     def _items(self, handle: StreamHandle) -> Generator[Piece | Setback, None, None]:
         self._last_progress, was_broken = time.monotonic(), False
@@ -181,7 +198,7 @@ class Reading:
 
     def _stream(self, node: Node, handle: StreamHandle) -> Generator[Piece, None, None]:
         request = log_pb2.ConsumeRequest(isolation=ISOLATIONS[self._options.isolation],
-                                         max_record_bytes=ANY_RECORD_BYTES)
+                                         max_record_bytes=ANY_RECORD_BYTES, cluster_id=self.cluster_id)
         for where, offset in self._positions.items():
             wanted = request.partitions.add(topic=where.topic, partition=where.partition,
                                             topic_id=self.topic_ids.get(where.topic, ""))
@@ -234,4 +251,5 @@ def read_topic(nodes: Nodes, name: str, start: Start, partitions: Sequence[int] 
         positions = {where: offset for where, offset in positions.items() if (offset or 0) <= ends[where]}
     reading = Reading(nodes, positions, options, None if follow else ends, follow and partitions is None)
     reading.topic_ids[name] = topic.topic_id
+    reading.cluster_id = nodes.ask_cluster_id()
     return reading

@@ -77,8 +77,9 @@ class Log:
 class Trail:
     """What a consumer remembers of its way through one partition."""
 
-    def __init__(self, topic_id: str) -> None:
+    def __init__(self, topic_id: str, cluster_id: str) -> None:
         self.topic_id = topic_id
+        self.cluster_id = cluster_id
         self.has_grown = False  # since the last check
         self.lost_from: int | None = None  # is kept until the group has an offset in the new log
         self.has_gone_back = False  # the consumer's position has followed `lost_from`

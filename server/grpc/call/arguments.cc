@@ -5,6 +5,7 @@
 
 #include "base/invalid.h"
 #include "server/broker/limits.h"
+#include "server/cluster/backup_state.h"
 #include "server/cluster/topic_config.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/transactions/requests.h"
@@ -122,6 +123,22 @@ Status CheckRepeats(size_t partitions) {
   if (partitions <= kMostPartitions) return {};
   return Invalid("The request asks for more than " + std::to_string(kMostPartitions) +
                  " partitions: name each topic once.");
+}
+
+Status CheckNotRestoredSince(std::string_view cluster_id, const Broker& broker) {
+  if (cluster_id.empty()) return {};
+  const std::optional<Uuid> named = Uuid::Parse(cluster_id);
+  if (!named) return Invalid("cluster_id " + Quoted(cluster_id) + " is not the id of a cluster.");
+  const ClusterMetadataPtr metadata = broker.metadata();
+  if (named->IsZero() || metadata->cluster_id.IsZero() || metadata->cluster_id == *named) return {};
+  const bool is_restored = metadata->restored || (metadata->backup && metadata->backup->restore);
+  // Any other cluster has other topics, and says that.
+  if (!is_restored && !broker.MayAwaitRestore()) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               std::string(is_restored ? "The cluster was restored from a backup"
+                                       : "The cluster was replaced by one that awaits a restore") +
+                   " after this reader began, so records that it has read may be lost, and new "
+                   "ones get their offsets: read again from a time before the restore point."};
 }
 
 Status CheckNodeId(std::string_view field, int32_t node_id) {

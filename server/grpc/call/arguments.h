@@ -25,6 +25,8 @@ Status CheckWhere(std::string_view topic, int32_t partition);
 Status CheckRepeats(size_t partitions);
 /// The field `topic_id`; zero where it is empty.
 Result<Uuid> TopicIdFrom(std::string_view topic_id);
+/// The field `cluster_id` of a read. kFailedPrecondition: its offsets are from before a restore.
+Status CheckNotRestoredSince(std::string_view cluster_id, const Broker& broker);
 Status CheckNodeId(std::string_view field, int32_t node_id);
 Status CheckTransactionalId(std::string_view transactional_id);
 

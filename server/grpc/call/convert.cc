@@ -263,7 +263,10 @@ size_t StoredBytes(const FetchResult& result) {
 }
 
 std::string ServedBytes(const FetchedBatch& batch) {
-  return storage::WithBatchOffset(batch.bytes.view(), batch.base_offset, batch.leader_epoch);
+  // A restore appends old batches in a new term. Kafka's clients ask where their epoch has ended,
+  // but gRPC clients search the batches for that place, and would take these for new ones.
+  const int32_t epoch = batch.is_restored ? kRestoredEpoch : batch.leader_epoch;
+  return storage::WithBatchOffset(batch.bytes.view(), batch.base_offset, epoch);
 }
 
 Result<FetchedBatch> FetchedFrom(std::string bytes) {

@@ -138,8 +138,9 @@ void ConsumeCall::OnAdmission(Admission admission) {
 }
 
 void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
-  if (!cursors.ok()) {
-    Fail(cursors.error(), nullptr);
+  const Status same = CheckNotRestoredSince(request_.cluster_id(), shared_.broker);
+  if (!same.ok() || !cursors.ok()) {
+    Fail(same.ok() ? cursors.error() : same.error(), nullptr);
     return EndWork();
   }
   cursors_ = std::move(*cursors);

@@ -122,11 +122,14 @@ struct FetchCall {
                                .downloads = Pacer().GateOfDownloads()};
     fetch.max_bytes = Pacer().LimitFetch(fetch.max_bytes);
     fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
-    call->forwarding().Fetch(std::move(fetch), request->isolation(), call->scope(),
-                             [*this](Result<FetchResult> result) {
-                               if (!result.ok()) return call->Fail(result.error(), where());
-                               OnRead(*result);
-                             });
+    call->forwarding().Fetch(
+        std::move(fetch), request->isolation(), call->scope(), [*this](Result<FetchResult> result) {
+          // After the read, since a node that has just started does not know its cluster.
+          const Status same = CheckNotRestoredSince(request->cluster_id(), call->broker());
+          if (!same.ok()) return call->Fail(same.error(), where());
+          if (!result.ok()) return call->Fail(result.error(), where());
+          OnRead(*result);
+        });
   }
 
   void OnRead(FetchResult& result) const {
@@ -146,6 +149,7 @@ struct FetchCall {
   void Answer(const FetchResult& result, AnswerBudget::Share share) const {
     const Status filled = FillFetch(*request, result, response);
     if (!filled.ok()) return call->Fail(filled.error(), where());
+    response->set_cluster_id(call->broker().metadata()->cluster_id.ToString());
     // Plain records may be many times what is stored.
     const size_t bytes = response->ByteSizeLong();
     if (bytes > 2 * share.bytes() + kMinFetchBytes && !share.TryResize(bytes)) {

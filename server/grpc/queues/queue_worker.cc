@@ -59,6 +59,12 @@ Error TopicReplaced() {
           "The record's topic was deleted, and another topic has its name now."};
 }
 
+Error RestoredSinceDelivery() {
+  return {ErrorCode::kFailedPrecondition,
+          "The cluster was restored from a backup after this delivery. The record is delivered "
+          "again if the backup holds it."};
+}
+
 Random UnpredictableRandom() {
   std::random_device entropy;
   return Random(uint64_t{entropy()} << 32 | entropy());
@@ -134,6 +140,12 @@ Status QueueWorker::HandleSettlement(const v1::Settlement& settlement, Settlemen
   const HeldDeliveries::Lost* lost = held_.FindLost(id);
   HeldDeliveries::Held* held = held_.Find(id);
   const bool renews = settlement.outcome() == v1::Settlement::RENEW;
+  if (named > 0 && restore_mark_ != 0 && DeliveryId::Of(named).restore_mark != restore_mark_) {
+    // A renewal gets no answer, because a loss would name the new record at that offset too.
+    if (!renews) ReportFailure(settlement, RestoredSinceDelivery());
+    if (held != nullptr && held->delivery_id == named) held_.Erase(id);
+    return {};
+  }
   if (held != nullptr && named != 0 && held->delivery_id != 0 && named != held->delivery_id) {
     // The worker holds a later delivery.
     if (!renews) ReportFailure(settlement, NotHeld());
@@ -221,6 +233,7 @@ void QueueWorker::Advance() {
 void QueueWorker::NoteReplacedTopics() {
   const uint64_t version = context_.shared.broker.metadata()->version;
   if (!heartbeat_.topics || std::exchange(metadata_version_, version) == version) return;
+  restore_mark_ = DeliveryId::RestoreMarkOf(*context_.shared.broker.metadata());
   for (const std::string& topic : *heartbeat_.topics) {
     const std::optional<GroupId> key = context_.KeyOfTopic(topic);
     if (!key) continue;
@@ -251,7 +264,8 @@ void QueueWorker::OnDeliveries(RecordFeed::DeliveryBatch delivery_batch) {
       ambiguous_.push_back(id);
       continue;
     }
-    deliveries[i].set_delivery_id(DeliveryId{key->second, deliveries[i].delivery_count()}.number());
+    deliveries[i].set_delivery_id(
+        DeliveryId{key->second, deliveries[i].delivery_count(), restore_mark_}.number());
     held_.Put(id, {Now(), Now(), deliveries[i].delivery_id()});
     deliveries.SwapElements(kept++, i);
   }

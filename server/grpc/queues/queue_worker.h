@@ -68,6 +68,7 @@ class QueueWorker {
   LastDelivery last_delivery_;
   std::map<std::string, GroupId> topic_keys_;  // as last seen
   uint64_t metadata_version_ = 0;              // in which they were seen
+  int64_t restore_mark_ = 0;                   // see DeliveryId
   /// Acquired, but their ids are those of unsettled records of a replaced topic. They stay locked
   /// until the next tick, so that other records pass them.
   std::vector<RecordId> ambiguous_;
