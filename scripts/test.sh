@@ -7,8 +7,8 @@
 #   --quick   only the fast tests that start no node
 #   --all     every test; it first downloads a browser, client libraries and tools
 #
-# Other options go to ctest. -R REGEX chooses among all tests by name, and -L by label; -N lists them. -j N sets how many
-# run at once (default: two per core, one under sanitizers, fewer where memory is short).
+# Other options go to ctest. -R REGEX chooses among all tests by name, and -L by label; -N builds and lists them.
+# -j N sets how many run at once (default: two per core, one under sanitizers, fewer where memory is short).
 # Tests use loopback, free ports and temporary folders only. With CI=true in the environment a skipped test is a failure,
 # unless its reason is listed in tests/allowed-skips.txt. The last line is "N passed, N failed", counted in single cases.
 # Exit: 0 all passed, 1 not, 2 wrong arguments.
@@ -38,6 +38,7 @@ for argument in "$@"; do
       ;;
     -R | --tests-regex | -L | --label-regex | --rerun-failed) implied_scope=all ;;
     -N | --show-only) lists_only=true ;;
+    release | debug | asan | tsan) ((${#options[@]})) || usage_error "the preset $argument must come first." ;;
     -j[0-9]*) ;;
     -*)
       [[ -z "$known" ]] || grep -qxF -e "${argument%%=*}" <<<"$known" ||

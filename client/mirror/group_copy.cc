@@ -1,7 +1,6 @@
 #include "client/mirror/group_copy.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <utility>
 
@@ -55,33 +54,20 @@ Result<int64_t> FirstJob(const Target& target, const SourceGroup& queue,
   return found.front().offset < 0 ? end : found.front().offset;
 }
 
-/// A start that the queue has here stays until the last round, because Kafka also names none while
+/// A start that the queue has here stays unless `replaces`, because Kafka also names none while
 /// it cannot read one.
 Status FillMissingStarts(const Target& target, const Positions& here, const Ends& ends,
-                         bool is_last, SourceGroup& queue) {
+                         bool replaces, SourceGroup& queue) {
   for (auto& [where, position] : queue.positions) {
     if (position.offset >= 0) continue;
     const auto present = here.find(where);
-    if (present != here.end() && !(is_last && present->second.is_mirrored)) {
+    if (present != here.end() && !(replaces && present->second.is_mirrored)) {
       position = present->second;
     } else {
       TRY_ASSIGN(position.offset, FirstJob(target, queue, where, ends.at(where)));
     }
   }
   return {};
-}
-
-std::optional<Omission> CopyStartRule(const Target& target, const SourceGroup& queue) {
-  const Status copied =
-      queue.start_rule.empty()
-          ? Error{ErrorCode::kPermissionDenied, "allow DescribeConfigs on the group at the source"}
-          : target.SetStartRule(queue.name, queue.start_rule);
-  if (copied.ok()) return std::nullopt;
-  return Omission{
-      .name = queue.name,
-      .text = "queue '" + queue.name + "' does not get the source's " + server::kQueueStartKey +
-              ", so it may get old jobs where it has not begun: " + copied.error().message,
-      .is_fault = !IsPassing(copied.error().code)};
 }
 
 /// A group that has moved here is ahead of the source, and has no members there.
@@ -113,10 +99,13 @@ SourceGroups ReadGroupsOfBoth(Source& source, const Target& target, const Source
   }
   for (const SourceGroup& group : all.groups) listed.insert(group.name);
   for (const GroupEntry& entry : here->groups) {
-    if (!names.Matches(entry.group) || listed.contains(entry.group)) continue;
+    if (!names.Matches(entry.group) || !listed.insert(entry.group).second) continue;
     const Status added = AddUnlisted(source, target, cluster, {entry.group}, all.groups);
     if (!added.ok()) all.unread.push_back({entry.group, added.error()});
   }
+  const Result<std::vector<SourceGroup>> queues = ReadConfiguredQueues(source, names, listed);
+  if (queues.ok()) all.groups.insert(all.groups.end(), queues->begin(), queues->end());
+  if (!queues.ok()) all.unread.push_back({{}, queues.error()});
   std::ranges::sort(all.groups, {}, &SourceGroup::name);
   return all;
 }
@@ -136,8 +125,32 @@ Status HandOverPositions(Source& source, const Target& target, const SourceClust
   return {};
 }
 
+void GroupCopy::CopyStartRule(const Target& target, const SourceGroup& queue,
+                              std::vector<Omission>& omissions) {
+  // The node does not describe a queue that has only settings, so they would be set in each round.
+  if (queue.positions.empty() && queue.start_rule == start_rule_) return;
+  const Status copied =
+      queue.start_rule.empty()
+          ? Error{ErrorCode::kPermissionDenied, "allow DescribeConfigs on the group at the source"}
+          : target.SetStartRule(queue);
+  if (copied.ok()) {
+    start_rule_ = queue.start_rule;
+    return;
+  }
+  omissions.push_back(
+      {.name = queue.name,
+       .text = "queue '" + queue.name + "' does not get the source's " + server::kQueueStartKey +
+               ", so it may begin elsewhere in what it has not read yet: " + copied.error().message,
+       .is_fault = !queue.positions.empty() && !IsPassing(copied.error().code)});
+}
+
 Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup group,
                                               const Ends& ends, Round round) {
+  std::vector<Omission> omissions;
+  if (group.is_queue && group.positions.empty()) {
+    CopyStartRule(target, group, omissions);
+    return omissions;
+  }
   Result<Positions> read = target.PositionsOf(group);
   if (!read.ok()) return OfGroup(group.name, read.error());
   Positions& here = *read;
@@ -145,7 +158,8 @@ Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup 
     std::erase_if(*positions, [&ends](const auto& one) { return !ends.contains(one.first); });
   for (auto& [where, position] : here)
     position.is_mirrored |= position.offset == OffsetIn(agreed_, where);
-  TRY(FillMissingStarts(target, here, ends, round == Round::kLast, group));
+  const bool has_new_rule = !start_rule_.empty() && start_rule_ != group.start_rule;
+  TRY(FillMissingStarts(target, here, ends, round == Round::kLast || has_new_rule, group));
 
   PositionPlan plan = PlanPositions(group, here, /*renews=*/round != Round::kOrdinary);
   const Status written = plan.writes.empty() ? Status() : target.SetPositions(group, plan.writes);
@@ -155,16 +169,17 @@ Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup 
     if (is_in_use && OffsetIn(here, where) != position.offset) plan.own[where] = here[where];
   }
 
-  std::vector<Omission> omissions;
   if (!plan.own.empty()) {
     Omission& own = omissions.emplace_back(OwnOffsets(group, plan.own));
     if (is_in_use) own.text += " (" + written.error().message + ")";
     if (own.is_fault && round != Round::kLast) {
-      own.text += ". It is used in both clusters: stop and delete it in the one that it has left";
+      own.text +=
+          ". It no longer follows the source: delete it here to have it copied again, or at the "
+          "source if it has moved";
     }
   }
   if (!group.is_queue || group.positions.empty() || is_in_use) return omissions;
-  if (auto rule = CopyStartRule(target, group)) omissions.push_back(*std::move(rule));
+  CopyStartRule(target, group, omissions);
   agreed_ = std::move(group.positions);
   return omissions;
 }

@@ -14,7 +14,7 @@ namespace jangada::client::mirror {
 
 using Ends = std::map<TopicPartition, int64_t>;
 
-/// ReadGroups, and also the consumer groups that have offsets only here, with no positions.
+/// ReadGroups, ReadConfiguredQueues, and the consumer groups that have offsets only here.
 SourceGroups ReadGroupsOfBoth(Source& source, const Target& target, const SourceCluster& cluster,
                               const NamePattern& names, bool stable);
 
@@ -33,6 +33,10 @@ class GroupCopy {
                                      Round round);
 
  private:
+  void CopyStartRule(const Target& target, const SourceGroup& queue,
+                     std::vector<Omission>& omissions);
+
+  std::string start_rule_;  // as it was last copied
   /// A queue's last start offsets that were the source's. Once its workers have finished a job
   /// here, the node cannot say who has set the start.
   Positions agreed_;

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <limits>
 
+#include "client/mirror/source/rules.h"
+
 namespace jangada::client::mirror {
 namespace {
 
@@ -27,6 +29,9 @@ void GroupFollower::Run() {
 Status GroupFollower::FollowOnce() {
   const int64_t read_us = SteadyUs();
   TRY_ASSIGN(const SourceCluster cluster, source_.Describe(parts_.topics));
+  if (read_us >= renew_at_us_) {
+    TRY_ASSIGN(sees_all_, SeesAllGroups(source_));
+  }
   // What an open transaction may yet commit is not shown, and an older offset is safe.
   SourceGroups read =
       ReadGroupsOfBoth(source_, parts_.target, cluster, parts_.groups, /*stable=*/false);
@@ -84,8 +89,8 @@ Status GroupFollower::UpdateEnds(const SourceCluster& now, std::vector<SourcePla
 }
 
 void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us) {
-  const bool renews = SteadyUs() >= renew_at_us_;
-  if (renews) renew_at_us_ = SteadyUs() + kRenewEveryUs;
+  const bool renews = read_us >= renew_at_us_;
+  if (renews) renew_at_us_ = read_us + kRenewEveryUs;
   std::vector<UnreadGroup> failures = std::move(read.unread);
   if (std::ranges::none_of(failures, [](const auto& one) { return IsPassing(one.error.code); })) {
     std::erase_if(copies_, [&read](const auto& one) {
@@ -93,6 +98,12 @@ void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us) 
     });
   }
   std::vector<Omission> omissions;
+  if (!sees_all_) {
+    omissions.push_back({{},
+                         "the source's user cannot see all groups, and the others are not copied; "
+                         "allow it Describe on the cluster, or name the groups with --groups",
+                         wants_all_});
+  }
   for (const SourceGroup& group : read.groups) {
     if (parts_.stop.requested()) return;
     using enum GroupCopy::Round;

@@ -18,7 +18,8 @@ namespace jangada::client::mirror {
 
 class GroupFollower {
  public:
-  explicit GroupFollower(const MirrorParts& parts) : parts_(parts) {}
+  /// `wants_all`: the operator has not chosen the groups.
+  GroupFollower(const MirrorParts& parts, bool wants_all) : parts_(parts), wants_all_(wants_all) {}
 
   /// Adds the groups that do not follow the source. Any thread.
   void AddOmissions(Omissions& omissions) const;
@@ -43,9 +44,11 @@ class GroupFollower {
   void NoteDelay(Delay delay);
 
   const MirrorParts parts_;
+  const bool wants_all_;
   Source source_{parts_.source, parts_.stop.requested()};
   std::map<std::string, GroupCopy> copies_;
   int64_t renew_at_us_ = 0;
+  bool sees_all_ = true;
 
   mutable std::mutex mutex_;
   int64_t copied_us_ = SteadyUs();  // the `read_us` of the last whole round, or the start

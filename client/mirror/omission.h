@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "client/mirror/source/source.h"
 
 namespace jangada::client::mirror {
 
@@ -26,10 +27,17 @@ inline std::string RefusedSetting(const std::string& topic, const std::string& k
   return topic + " does not get the setting " + key + ": " + why;
 }
 
-inline std::string KeptRecords(const std::string& partition, int64_t kept_end) {
-  return partition + " keeps the records below offset " + std::to_string(kept_end) +
-         ", which the source may have lost; they expire by the topic's retention, or run `jangada "
-         "mirror trim`";
+inline std::string KeptRecords(const TopicPartition& where, int64_t kept_end) {
+  return NameOf(where) + " keeps the records below offset " + std::to_string(kept_end) +
+         ", which the source may have lost; they expire by the topic's retention, or run: jangada "
+         "mirror trim --topics " +
+         where.topic;
+}
+
+inline std::string LateStart(const TopicPartition& where, int64_t start, int64_t source_start) {
+  return NameOf(where) + " begins at " + std::to_string(start) + " here, and at " +
+         std::to_string(source_start) +
+         " at the source, so only the source has the records between";
 }
 
 /// Whether the same call may succeed later, though nobody acts.

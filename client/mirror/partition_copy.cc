@@ -17,7 +17,10 @@ void PartitionCopy::Update(const FollowedTopic& topic, std::optional<int64_t> of
 /// its end, also after it has taken new records. Retention explains that only for expired records.
 /// Kafka Streams empties its repartition topics all the time, and gives them no retention.
 bool PartitionCopy::MayHaveLostRecords(const Ends& ends) const {
-  if (!ends.last_record || ends.last_record->offset >= ends.source_start) return false;
+  if (!ends.last_record) return false;
+  // On the way back, the new source lacks what this cluster has kept for it before.
+  const int64_t doubted = has_new_source_ ? ends.copy.start_offset() : ends.last_record->offset;
+  if (doubted >= ends.source_start) return false;
   const int64_t timestamp_ms = ends.last_record->timestamp_ms;
   const bool has_expired = topic_.retention_ms >= 0 && timestamp_ms >= 0 &&
                            ends.date_ms - timestamp_ms > topic_.retention_ms;
@@ -141,7 +144,9 @@ void PartitionCopy::OnImported(const v1::ImportResponse::Partition& answer, int6
   // Another process may have appended behind this import, and its records were not compared.
   end_ = std::clamp(state.end_offset(), end_, std::max(end_, sent_end_));
   position_ = std::max(position_, end_);
+  has_new_source_ = false;
   progress_.end_offset = end_;
+  progress_.late_start = start_ > progress_.start_offset ? start_ : 0;
   progress_.needs_verify = state.needs_verify();
   progress_.failure.clear();
   report_at_us_ = now_us + kReportEveryUs;

@@ -22,6 +22,7 @@ struct FollowedTopic {
   Uuid source_id = {};
   bool is_compacted = false;
   int64_t retention_ms = -1;
+  bool was_demoted = false;  // this process has just given it a source
 };
 
 /// What others may know of a partition.
@@ -31,6 +32,7 @@ struct CopyProgress {
   int64_t source_end = -1;
   int64_t missed_offsets = 0;  // that the source deleted before they were copied
   int64_t kept_end = 0;        // see MirrorPartition in mirror.proto
+  int64_t late_start = 0;      // where the copy begins, if the source has earlier records
   bool needs_verify = false;
   std::string stop_reason = {};
   std::string failure = {};  // the last one; empty: an import has succeeded since
@@ -93,6 +95,7 @@ class PartitionCopy {
   FollowedTopic topic_;
   const int64_t from_;
   CopyProgress progress_;
+  bool has_new_source_ = topic_.was_demoted;  // until the first import
 
   // Below end_ while the two are compared, and beyond it where the source begins later.
   int64_t position_ = -1;

@@ -260,15 +260,18 @@ Status Target::SetPositions(const SourceGroup& group, const Positions& positions
   return {};
 }
 
-Status Target::SetStartRule(const std::string& queue, const std::string& rule) const {
+Status Target::SetStartRule(const SourceGroup& queue) const {
   const QueueCalls queues{client, timeout_ms};
-  TRY_ASSIGN(const v1::DescribeQueueResponse described, queues.Describe(queue));
-  for (const auto& setting : described.settings()) {
-    if (setting.name() == server::kQueueStartKey && setting.value() == rule) return {};
-  }
+  const Result<v1::DescribeQueueResponse> here = queues.Describe(queue.name);
+  if (!here.ok() && here.error().code != ErrorCode::kNotFound) return here.error();
+  const auto is_set = [&queue](const auto& setting) {
+    return setting.name() == server::kQueueStartKey && setting.value() == queue.start_rule;
+  };
+  if (here.ok() && (queue.positions.empty() || std::ranges::any_of(here->settings(), is_set)))
+    return {};
   v1::AlterQueueRequest request;
-  request.set_queue(queue);
-  (*request.mutable_set())[server::kQueueStartKey] = rule;
+  request.set_queue(queue.name);
+  (*request.mutable_set())[server::kQueueStartKey] = queue.start_rule;
   return queues.Alter(request);
 }
 

@@ -54,8 +54,9 @@ struct Target {
   Result<Positions> PositionsOf(const SourceGroup& group) const;
   /// kFailedPrecondition: it has members here.
   Status SetPositions(const SourceGroup& group, const Positions& positions) const;
-  /// REQUIRES: the queue exists.
-  Status SetStartRule(const std::string& queue, const std::string& rule) const;
+  /// A queue without positions gets it only if it does not exist here, where it would not be a
+  /// copy.
+  Status SetStartRule(const SourceGroup& queue) const;
 
   Client& client;
   int64_t timeout_ms = 0;  // of each call

@@ -91,6 +91,7 @@ Status TopicFollower::Follow(const SourceCluster& cluster, const std::string& na
   request.set_replication_factor(replicas_);
   TRY_ASSIGN(const v1::FollowResponse response, parts_.target.Follow(request));
   followed_[name] = FollowedTopicOf(response.topic_id(), source, settings);
+  followed_[name].was_demoted = is_mirror && mirror->second.source_cluster_id().empty();
   settings_[name] = settings;
   refused_settings_[name] = {response.refused_configs().begin(), response.refused_configs().end()};
   notices_.Say("topic " + name, "mirroring " + name + " with " +
@@ -157,6 +158,14 @@ std::vector<Omission> TopicFollower::ListOmissions() const {
     omissions.push_back({name, name + what + refusal.error.message,
                          refusal.is_repeated || !IsPassing(refusal.error.code)});
   }
+  // No fault: an earlier process may have had --from, and a new leader of Kafka may begin earlier.
+  for (const PartitionNews& news : parts_.table.News()) {
+    if (news.progress.late_start == 0) continue;
+    omissions.push_back(
+        {news.where.topic,
+         LateStart(news.where, news.progress.late_start, news.progress.start_offset),
+         /*is_fault=*/false});
+  }
   for (const auto& [name, settings] : refused_settings_) {
     for (const auto& [key, why] : settings)
       omissions.push_back({name, RefusedSetting(name, key, why), /*is_fault=*/false});
@@ -207,8 +216,9 @@ void TopicFollower::ReportStops(const Status& outcome) {
     notices_.Say(name,
                  reason.empty() ? "" : std::string(name).append(" has stopped: ").append(reason));
     if (!reason.empty()) report(news.where, news.mirror_id, reason, news.offsets_us);
-    notices_.Say("kept " + name,
-                 news.progress.kept_end == 0 ? "" : KeptRecords(name, news.progress.kept_end));
+    notices_.Say("kept " + name, news.progress.kept_end == 0
+                                     ? ""
+                                     : KeptRecords(news.where, news.progress.kept_end));
     if (news.progress.missed_offsets > 0) {
       notices_.Say("missed " + name, name + ": the source deleted " +
                                          std::to_string(news.progress.missed_offsets) +

@@ -204,7 +204,9 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
     const OffsetRecord* kept =
         topic == nullptr ? nullptr : state_.FindOffset(request.group, where, topic->id);
     const bool unstable = topic != nullptr && state_.staged().Has(request.group, where, topic->id);
-    if (kept == nullptr && !unstable && !request.where) continue;
+    const bool is_deleted_by_mirror =
+        kept != nullptr && kept->leader_epoch == kMirroredOffsetEpoch && kept->offset < 0;
+    if ((kept == nullptr || is_deleted_by_mirror) && !unstable && !request.where) continue;
     if (kept == nullptr && HasOffsetsInTrash(*metadata, state_.Find(request.group), where.topic)) {
       answer.error = GroupError::kUnknownTopic;
     }

@@ -18,8 +18,8 @@ class MirrorCommandsTest(CliTest):
             mirror.await_ends({("orders", 0): 2})
             self.assertRegex(self.both("mirror status")[0],
                              r"TOPIC +STATE +PARTITIONS +LAG +BEHIND +SOURCE +OFFSETS\norders ")
+            self.assertEqual(self.both("mirror verify", *mirror.source)[0], "2 records in 1 partition are equal\n")
         self.assertIn("refuses writers", self.both("topic describe", "orders")[0])
-        self.assertEqual(self.both("mirror verify", *mirror.source)[0], "2 records in 1 partition are equal\n")
         self.assertIn("no partition keeps records", self.both("mirror trim", "--topics", "orders")[0])
         self.assertIn("promoted 1 topic", self.both("mirror promote", *mirror.source, "--quiet", "0s")[0])
         self.assertIn("demoted 1 topic", self.both("mirror demote", "--topics", "orders")[0])

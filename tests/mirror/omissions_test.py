@@ -75,6 +75,7 @@ class OmissionsTest(MirrorCase):
         self.source.run("group", "delete", self.name, "--yes")
         with mirror:
             self.await_offsets({})
+        self.assertEqual(json.loads(self.target.run("group", "describe", self.name, "-o", "json"))["partitions"], [])
         self.there.commit(self.name, self.name, {0: 15})
         self.here.commit(self.name, self.name, {0: 3})
         with mirror:
@@ -82,7 +83,7 @@ class OmissionsTest(MirrorCase):
             self.assertIn("the source has 15", self.refusal(mirror.command("verify")))
             self.target.run("group", "delete", self.name, "--yes")
             self.await_offsets({0: 15})
-            eventually(lambda: not mirror.status()["omissions"], "the warning to end")
+            eventually(lambda: self.name not in str(mirror.status()["omissions"]), "the warning to end")
 
     def test_the_way_back_follows_a_rewind(self):
         with self.mirror() as mirror:
@@ -113,6 +114,34 @@ class OmissionsTest(MirrorCase):
         self.target.run("mirror", "trim", "--topics", self.name, "--yes")
         self.assert_equal_records()
         self.assertNotIn("mirror_keeps_records", causes(self.target))
+
+    def test_the_last_copy_outlasts_a_switch_and_the_way_back(self):
+        mirror = self.mirror()
+        with mirror:
+            mirror.await_ends(self.ends())
+        self.source.run("topic", "trim", self.name, "--partition", "0", "--before", "20", "--yes")
+        self.fill(5)
+        self.source.run("mirror", "demote", "--topics", self.name)
+        with mirror:
+            mirror.promote()
+        properties = write_properties(self.target.folder / "back.properties", self.target.addresses("kafka"))
+        with Mirror(self.source, properties, self.name) as back:
+            late_start = self.await_omission(back, "begins at 20 here, and at 0 at the source")["text"]
+            self.target.run("mirror", "demote", "--topics", self.name)
+            self.assertEqual(back.promote()["notes"], [late_start])
+        self.fill(5)
+        with mirror:
+            mirror.await_ends(self.ends())
+        self.assertEqual([record.offset for record in self.here.consume(self.name)], list(range(30)))
+        self.here.delete_topic(self.name)
+
+    def test_a_queue_without_a_worker_so_far_gets_its_rule(self):
+        self.there.alter_queue(self.name, {"share.auto.offset.reset": "by_duration:PT12H"})
+        with self.mirror() as mirror:
+            mirror.await_ends(self.ends())
+            mirror.promote()
+        self.here.create_queue(self.name, self.name)
+        self.assertIn("by_duration:PT12H", self.target.run("queue", "describe", self.name, "-o", "json"))
 
     def test_a_failover_says_what_retention_will_delete_and_how_old_the_offsets_are(self):
         old, month_ago_ms = f"{self.name}-old", int(time.time() - 30 * 86_400) * 1000
@@ -166,7 +195,7 @@ class OmissionsTest(MirrorCase):
         source.allow(user, "--topic", self.name, "--operation", "read,describe-configs")
         source.run("topic", "create", self.name)
         properties = write_properties(source.folder / "client.conf", source.addresses("kafka"), user.librdkafka())
-        with Mirror(self.target, properties, self.name) as mirror:
-            mirror.await_ends({(self.name, 0): 0})
+        with Mirror(self.target, properties, self.name, "--groups", "some") as mirror:
+            self.assertFalse(self.await_omission(mirror, "cannot see all groups")["is_fault"])
             source.run("acl", "deny", user.principal, "--topic", self.name, "--operation", "describe")
             self.assertIn("ACLs hide the topic; keep the copy", mirror.await_stop(self.name))

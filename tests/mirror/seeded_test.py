@@ -159,7 +159,8 @@ class Regions(contextlib.ExitStack):
         users = self.users
         weights = {users.write: 5, users.commit: 6, users.rewind: 2, users.delete_group: 1, users.trim: 1,
                    users.create_or_delete_topic: 3, users.use_topic_briefly: 2, users.grow_topic: 1, self.idle: 3,
-                   self.kill_or_start_mirror: 1, self.restart_node_of_primary: 1, self.kill_or_start_node_of_standby: 2}
+                   self.kill_or_start_mirror: 1, self.restart_node_of_primary: 1, self.kill_or_start_node_of_standby: 2,
+                   self.use_topic_that_cannot_be_mirrored: 1}
         for step in self.chance.choices(list(weights), list(weights.values()), k=STEPS_IN_PHASE):
             self.take(step)
             self._supervise_mirror()
@@ -187,6 +188,17 @@ class Regions(contextlib.ExitStack):
             self.mirror.kill()
             return "killed"
         return self.mirror.start()
+
+    def use_topic_that_cannot_be_mirrored(self):
+        """It lives for about one round of the groups, whose offsets wait for it."""
+        topic = f"taken-{self.chance.randrange(10**6)}"
+        self.standby.start()
+        do(self.standby, "topic", "create", topic, "--replicas", 1)
+        self.users.create_or_delete_topic(topic)
+        self.users.commit()
+        time.sleep(self.chance.uniform(4, 7))
+        self.users.create_or_delete_topic(topic)
+        do(self.standby, "topic", "delete", topic)
 
     def restart_node_of_primary(self):
         self.primary.kill(self.chance.randint(1, 3))
@@ -220,7 +232,7 @@ class Regions(contextlib.ExitStack):
                 differences = self.users.ledger.differences(contents_of(self.standby))
             except jangada.JangadaError as error:  # a topic was deleted or trimmed while it was read
                 differences = [str(error)]
-            if not differences and not status.get("omissions") and self.mirror.command("verify").returncode == 0:
+            if not differences and self.mirror.command("verify").returncode == 0:
                 return
             assert time.monotonic() < deadline, f"the standby does not catch up: {differences[:9]}\n{status}"
             time.sleep(1)
@@ -230,7 +242,8 @@ class Regions(contextlib.ExitStack):
         for step in (self.users.delete_group, self.users.write, self.users.commit, self.users.rewind):
             self.take(step)
         do(self.primary, "mirror", "demote", "--topics", ".*")
-        assert self.mirror.promote("--quiet", "3s")["notes"] == []
+        # After a way back the primary may still keep records that were trimmed, and that the ledger has forgotten.
+        assert [note for note in self.mirror.promote("--quiet", "3s")["notes"] if " begins at " not in note] == []
         self.mirror.stop()
         assert self.users.ledger.differences(contents_of(self.standby)) == []
         self.primary, self.standby = self.standby, self.primary

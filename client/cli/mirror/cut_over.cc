@@ -51,6 +51,7 @@ class Promotion {
     TRY(AwaitQuiet(times));
     TRY(CheckSeesGroups());
     TRY(CompareLastRecords());
+    TRY(NoteLateStarts());
     TRY(CopySettings());
     for (mirror::SourceGroup group : view_.groups.groups) {
       if (group.is_queue) SkipFinishedJobs(group);
@@ -138,13 +139,25 @@ class Promotion {
     return differences.empty() ? Status() : NotPromoted(differences);
   }
 
+  Status NoteLateStarts() {
+    TRY_ASSIGN(const auto starts,
+               mirror::ReadBounds(source_, view_.cluster, mirror::Bound::kStart));
+    for (const v1::MirrorPartition& copy : view_.mirrors.partitions()) {
+      const auto start = starts.find({copy.topic(), copy.partition()});
+      if (start != starts.end() && start->second < copy.start_offset())
+        done_.notes.push_back(mirror::LateStart(start->first, copy.start_offset(), start->second));
+    }
+    return {};
+  }
+
   /// Retention begins with the promotion, so it must be the source's.
   Status CopySettings() {
     std::vector<std::string> names;
     for (const auto& [name, topic] : view_.cluster.topics) names.push_back(name);
     TRY_ASSIGN(const auto settings, source_.SettingsOf(names));
     for (const std::string& name : names) {
-      if (!settings.at(name).ok()) return settings.at(name).error();
+      if (!settings.at(name).ok())
+        return NotPromoted({name + ": " + settings.at(name).error().message});
       TRY_ASSIGN(const v1::FollowResponse response, setup_.target.Follow(mirror::FollowRequestOf(
                                                         view_.cluster, name, *settings.at(name))));
       for (const auto& [key, why] : response.refused_configs())

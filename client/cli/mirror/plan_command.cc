@@ -87,9 +87,8 @@ Status PlanGroups(const MirrorSetup& setup, mirror::Source& source,
     plan.groups.push_back(group.name);
     if (!group.is_queue) continue;
     plan.warnings.push_back("queue '" + group.name +
-                            "' gets its start offsets, but no setting except "
-                            "share.auto.offset.reset; it repeats what it "
-                            "has finished behind them");
+                            "' gets no setting but share.auto.offset.reset, and repeats the jobs "
+                            "after its oldest unfinished one");
   }
   for (const auto& [group, unread] : read.unread) plan.warnings.push_back(unread.message);
   TRY_ASSIGN(const bool sees_all, mirror::SeesAllGroups(source));

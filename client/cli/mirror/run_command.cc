@@ -175,7 +175,8 @@ Status RunMirror(const Context& context, const RunOptions& options) {
     stop.Request();
   });
   std::optional<mirror::GroupFollower> groups;
-  if (!options.mirror.groups.empty()) groups.emplace(parts);
+  if (!options.mirror.groups.empty())
+    groups.emplace(parts, /*wants_all=*/options.mirror.groups == MirrorOptions().groups);
   const auto report = [&](const Status& followed) {
     topics.ReportStops(followed);
     mirror::Omissions omissions{.topics = topics.ListOmissions(), .groups = {}};

@@ -103,7 +103,8 @@ Status ShowMirrors(const Context& context, const MirrorOptions& options) {
     if (!one.stop_reason().empty()) faults.push_back(name + " has stopped: " + one.stop_reason());
     if (one.needs_verify())
       faults.push_back(name + " may lack tombstones: run `jangada mirror verify`");
-    if (one.kept_end() > 0) faults.push_back(mirror::KeptRecords(name, one.kept_end()));
+    if (one.kept_end() > 0)
+      faults.push_back(mirror::KeptRecords({one.topic(), one.partition()}, one.kept_end()));
     if (one.skipped_offsets() > 0) {
       faults.push_back(name + ": the source deleted " + Counted(one.skipped_offsets(), "offset") +
                        " before the mirror came to them");

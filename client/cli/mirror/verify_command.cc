@@ -16,6 +16,7 @@ namespace {
 struct VerifyReport {
   int64_t records = 0;
   int64_t lag_records = 0;
+  bool has_other_records = false;
   std::vector<std::string> differences;
   std::vector<std::string> notes;
   json::Json partitions = json::Json::array();
@@ -26,15 +27,15 @@ struct VerifyReport {
     records += found.records;
     lag_records += one.source_end - one.range.to;
     if (found.first_difference >= 0) {
+      has_other_records = true;
       differences.push_back(name + " at offset " + std::to_string(found.first_difference) + ": " +
                             found.difference);
     } else if (!copy.stop_reason().empty() && copy.end_offset() < one.source_end) {
       differences.push_back(name + " has stopped: " + copy.stop_reason());
     }
-    if (copy.kept_end() > 0) notes.push_back(mirror::KeptRecords(name, copy.kept_end()));
+    if (copy.kept_end() > 0) notes.push_back(mirror::KeptRecords(one.where, copy.kept_end()));
     if (copy.start_offset() > one.source_start) {
-      notes.push_back(name + " begins at " + std::to_string(copy.start_offset()) +
-                      " here, and at " + std::to_string(one.source_start) + " at the source");
+      notes.push_back(mirror::LateStart(one.where, copy.start_offset(), one.source_start));
     }
     partitions.push_back({{"topic", one.where.topic},
                           {"partition", one.where.partition},
@@ -60,8 +61,8 @@ std::map<std::string, mirror::MirroredTopic> Comparable(const v1::DescribeMirror
     } else if (!topic.is_mirror()) {
       report.notes.push_back(topic.name() + " was promoted, and is left out");
     } else if (!mirror::HasSource(topic, cluster)) {
-      report.differences.push_back(topic.name() +
-                                   " is no mirror of a topic that the source has now");
+      report.differences.push_back(
+          topic.name() + " is no mirror of a topic that the source has now, or its ACLs hide it");
     } else if (topic.partitions() != std::ssize(cluster.topics.at(topic.name()).partitions)) {
       report.differences.push_back(topic.name() +
                                    " has another number of partitions at the source");
@@ -106,6 +107,20 @@ Status CompareSettings(const mirror::Target& target, mirror::Source& source,
   return {};
 }
 
+/// Only a mirroring process knows which groups are selected, and who owns their offsets.
+void AddOmissions(const v1::DescribeMirrorsResponse& mirrors, VerifyReport& report) {
+  for (const mirror::Omission& one : OmissionsOf(mirrors)) {
+    std::vector<std::string>& lines = one.is_fault ? report.differences : report.notes;
+    if (std::ranges::count(lines, one.text) == 0) lines.push_back(one.text);
+  }
+  const auto is_running = [](const auto& one) {
+    return one.silent_ms() <= server::kMirrorSilentMs;
+  };
+  if (std::ranges::none_of(mirrors.processes(), is_running))
+    report.notes.emplace_back(
+        "the groups are not checked, because no mirroring process reports on them");
+}
+
 Status PrintVerified(const Context& context, const VerifyReport& report) {
   const bool is_equal = report.differences.empty();
   std::string text = AsList(report.notes) + AsList(report.differences);
@@ -121,13 +136,16 @@ Status PrintVerified(const Context& context, const VerifyReport& report) {
     text = json::Document({{"equal", is_equal},
                            {"records", report.records},
                            {"differences", report.differences},
+                           {"notes", report.notes},
                            {"partitions", report.partitions}});
   }
   TRY(context.output.Print(text));
   if (is_equal) return {};
   return Error{ErrorCode::kFailedPrecondition,
-               "the copy and its source differ; see `jangada mirror status`. If records differ and "
-               "the source's are right, delete the copy to have it copied again"};
+               report.has_other_records
+                   ? "the copy and its source differ; if the source's records are the right ones, "
+                     "delete the topic here to have it copied again"
+                   : "the copy and its source differ; `jangada mirror status` says what to do"};
 }
 
 Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
@@ -141,8 +159,6 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
   VerifyReport report;
   const auto topics = Comparable(mirrors, cluster, report);
   TRY(CompareSettings(setup.target, source, topics, report));
-  for (const mirror::Omission& one : OmissionsOf(mirrors))
-    (one.is_fault ? report.differences : report.notes).push_back(one.text);
   int64_t total = 0;
   int64_t done = 0;
   for (const v1::MirrorPartition& copy : mirrors.partitions()) {
@@ -176,6 +192,7 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
                              " must be verified again when it has caught up");
   }
   bar.Wipe();
+  AddOmissions(mirrors, report);
   return PrintVerified(context, report);
 }
 
@@ -183,25 +200,27 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
 
 Command MirrorVerifyRow() {
   const auto options = std::make_shared<MirrorOptions>();
-  return {.name = "verify",
-          .about =
-              "Compare every committed record of the mirrors with the source; exits with 5 if one "
-              "differs",
-          .more =
-              "It compares offsets, keys, values, headers and timestamps up to where each copy "
-              "ends, and may run "
-              "while the source is in use. Of a compacted topic the last value of each key counts. "
-              "It also fails for a setting that differs, a partition that has stopped, and a topic "
-              "or a group that is not copied.",
-          .options = {SourceOption(options.get()), TopicsOption(options.get()),
-                      ExcludeOption(options.get())},
-          .examples = {{"Before the cut-over",
-                        "jangada mirror verify --source kafka.properties --topics '.*'"}},
-          .json = R"({"equal": "boolean", "records": "integer", "differences": ["string"],
+  return {
+      .name = "verify",
+      .about =
+          "Compare every committed record of the mirrors with the source; exits with 5 if one "
+          "differs",
+      .more =
+          "It compares offsets, keys, values, headers and timestamps up to where each copy "
+          "ends, and may run "
+          "while the source is in use. Of a compacted topic the last value of each key counts. "
+          "It also fails for a setting that differs, a partition that has stopped, and a topic "
+          "or a group that is not copied.",
+      .options = {SourceOption(options.get()), TopicsOption(options.get()),
+                  ExcludeOption(options.get())},
+      .examples = {{"Before the cut-over",
+                    "jangada mirror verify --source kafka.properties --topics '.*'"}},
+      .json =
+          R"({"equal": "boolean", "records": "integer", "differences": ["string"], "notes": ["string"],
  "partitions": [{"topic": "string", "partition": "integer", "from_offset": "integer", "to_offset": "integer",
    "source_end_offset": "integer", "records": "integer", "first_difference": "integer|null"}]})",
-          .also = {"compare", "check"},
-          .run = [options](const Context& context) { return VerifyMirrors(context, *options); }};
+      .also = {"compare", "check"},
+      .run = [options](const Context& context) { return VerifyMirrors(context, *options); }};
 }
 
 }  // namespace jangada::client

@@ -37,6 +37,8 @@ class SourceConnection {
 
   /// The errors name the broker. kUnavailable, kPermissionDenied, kUnsupportedVersion.
   Status Connect();
+  /// Whether the broker knows one of these versions. REQUIRES: it has connected.
+  bool Offers(int16_t key, Versions versions) const { return ChooseVersion(key, versions).ok(); }
   /// `grace_ms`: for so long the request asks the broker to wait.
   template <class Request>
   Result<typename Request::Response> Call(const Request& request, Versions versions,

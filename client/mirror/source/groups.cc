@@ -139,6 +139,19 @@ SourceGroups ReadGroups(Source& source, const SourceCluster& cluster, const Name
   return all;
 }
 
+Result<std::vector<SourceGroup>> ReadConfiguredQueues(Source& source, const NamePattern& names,
+                                                      const std::set<std::string>& known) {
+  std::vector<SourceGroup> queues;
+  TRY_ASSIGN(const std::vector<std::string> configured, source.ConfiguredGroups());
+  for (const std::string& name : configured) {
+    if (!names.Matches(name) || known.contains(name)) continue;
+    TRY_ASSIGN(const std::string rule, ReadStartRule(source.AnyBroker(), name));
+    if (!rule.empty() && rule != "latest")
+      queues.push_back({.name = name, .is_queue = true, .start_rule = rule});
+  }
+  return queues;
+}
+
 Result<Positions> ReadOffsetsOf(Source& source, const SourceCluster& cluster,
                                 const std::string& group) {
   const auto read = [&]() -> Result<Positions> {

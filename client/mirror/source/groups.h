@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,11 @@ struct SourceGroups {
 /// `stable`, a group whose offsets an open transaction may still change is unread.
 SourceGroups ReadGroups(Source& source, const SourceCluster& cluster, const NamePattern& names,
                         bool stable);
+
+/// The queues that are to begin before the end of a topic, without positions. They need not have
+/// had a worker yet. Those in `known` are left out.
+Result<std::vector<SourceGroup>> ReadConfiguredQueues(Source& source, const NamePattern& names,
+                                                      const std::set<std::string>& known);
 
 /// The offsets of one consumer group, from its coordinator. A list may miss a group whose
 /// coordinator is changing, so only this proves that its offsets were deleted.

@@ -5,6 +5,7 @@
 
 #include "server/kafka/protocol/messages/02_list_offsets.h"
 #include "server/kafka/protocol/messages/03_metadata.h"
+#include "server/kafka/protocol/messages/74_list_config_resources.h"
 
 namespace jangada::client::mirror {
 namespace {
@@ -103,6 +104,18 @@ Result<std::set<std::string>> Source::Hidden(const std::vector<std::string>& top
       hidden.insert(*topic.name);
   }
   return hidden;
+}
+
+Result<std::vector<std::string>> Source::ConfiguredGroups() {
+  using Request = kafka::ListConfigResourcesRequest;
+  constexpr Versions kWithGroups{1, 1};
+  std::vector<std::string> groups;
+  if (!may_list_settings_ || !AnyBroker().Offers(Request::kKey, kWithGroups)) return groups;
+  TRY_ASSIGN(const auto listed,
+             AnyBroker().Call(Request{{Request::Response::kGroup}}, kWithGroups));
+  may_list_settings_ = listed.error_code != kafka::Code::kClusterAuthorizationFailed;
+  for (const auto& resource : listed.resources) groups.push_back(resource.name);
+  return groups;
 }
 
 Result<std::map<std::string, Result<Settings>>> Source::SettingsOf(

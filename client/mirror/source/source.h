@@ -72,6 +72,8 @@ class Source {
 
   /// Those of `topics` that the source's ACLs hide, so that they look deleted.
   Result<std::set<std::string>> Hidden(const std::vector<std::string>& topics);
+  /// The groups that have settings. None before Kafka 4.1, or where the ACLs do not allow it.
+  Result<std::vector<std::string>> ConfiguredGroups();
   /// The SettingsToCopy of each topic.
   Result<std::map<std::string, Result<Settings>>> SettingsOf(
       const std::vector<std::string>& topics);
@@ -87,7 +89,8 @@ class Source {
   std::map<int32_t, HostPort> brokers_;
   std::map<int32_t, std::unique_ptr<SourceConnection>> connections_;
   std::unique_ptr<SourceConnection> any_;
-  size_t turn_ = 0;  // of the addresses that Describe tries
+  bool may_list_settings_ = true;  // each refusal would be a line in the source's audit log
+  size_t turn_ = 0;                // of the addresses that Describe tries
 };
 
 /// The index of the place that the next fetch must name first. A broker sends a batch above the

@@ -37,6 +37,9 @@ void Importer::Import(ImportRequest request, Done done) {
     return done(ImportResult{.accepted = false, .state = View()});
   }
   if (const Status noted = NoteMissedTombstones(request); !noted.ok()) return done(noted.error());
+  // A process that does not know of the kept records passes the source's start on.
+  if (request.kept_end == 0 && request.start_offset <= state_.mirror().kept_end)
+    request.start_offset = 0;
   if (const Status noted = NoteKeptRecords(request.kept_end); !noted.ok())
     return done(noted.error());
   Append(std::move(request), std::move(done));

@@ -112,6 +112,7 @@ TEST(Mirror, ANewLeaderKnowsTheKeptRecordsAndDeletesNoOthers) {
   cluster.KeepFirstRecord();
   cluster.Crash(cluster.Leader());
   EXPECT_EQ(cluster.Mirror().kept_end, 1);
+  EXPECT_EQ(cluster.Import(2, {}, 2, /*start=*/1).start_offset, 0) << "an older process";
   EXPECT_FALSE(cluster.DeleteRecords(cluster.Leader(), 2).ok());
   EXPECT_EQ(cluster.DeleteRecords(cluster.Leader(), 1).value(), 1);
   EXPECT_EQ(cluster.Mirror().kept_end, 0);
