@@ -221,6 +221,14 @@ groups:
           summary: "A compaction on {{ $labels.instance }} has been due for {{ $value | humanizeDuration }}."
           description: "Compacted topics grow meanwhile. Raise compaction.max_bytes_per_second, or add nodes."
 
+      - alert: JangadaBackupEnded
+        expr: sum by (cluster, job, namespace, service) (increase(jangada_troubles_total{kind="backup_ended"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has had a backup, and nodes now run without object_storage.url."
+          description: "They upload nothing. Set the option again, or set it to `disabled` if the backup is meant to end."
+
       # The backup's series exist only on nodes with a bucket.
       - alert: JangadaBackupFailing
         expr: jangada_backup_stalled == 1
@@ -294,6 +302,33 @@ groups:
         annotations:
           summary: "A mirror is {{ $value | humanizeDuration }} behind its source."
           description: "That is normal during the first copy. Later, look at `jangada mirror status` and at quotas."
+
+      - alert: JangadaMirrorOffsetsBehind
+        expr: >-
+          max by (cluster, job, namespace, service) (jangada_mirror_offsets_age_seconds) > 300
+          unless sum by (cluster, job, namespace, service) (
+            jangada_mirror_stopped_partitions + jangada_mirror_silent_partitions) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirrored offsets of consumer groups are {{ $value | humanizeDuration }} old."
+          description: "After a failover the groups would go back that far. `jangada mirror status` says why."
+
+      - alert: JangadaMirrorOmits
+        expr: sum by (cluster, job, namespace, service) (jangada_mirror_omissions) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A mirror does not copy some of the topics or groups that it has selected."
+          description: "A failover would lack them. `jangada mirror status` names them, and says what to do."
+
+      - alert: JangadaMirrorKeepsRecords
+        expr: sum by (cluster, job, namespace, service) (jangada_mirror_kept_offsets) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A mirror may have the last copy of {{ $value }} records, which its source no longer has."
+          description: "`jangada mirror status` names the partitions. `jangada mirror trim` deletes the records."
 
       - alert: JangadaMirrorIncomplete
         expr: >-
