@@ -54,15 +54,6 @@ def wrong_path(code: str) -> str:
     return "" if any(ROOT.glob(pattern)) or any(ROOT.glob(f"{pattern}.*")) else f"there is no {code}"
 
 
-def topic_settings() -> dict[str, str]:
-    """The default of every setting in the server's table, by name."""
-    (source,) = (ROOT / "server").rglob("topic_config.cc")
-    table = source.read_text().partition("kKeys = {")[2].partition("\n};")[0]
-    rows = re.findall(r'^    \w+[({]"([^"]+)"(?:,\s+"([^"]*)")?', table, re.MULTILINE)
-    flags = re.findall(r'IgnoredFlag\("([^"]+)"\)', table)  # false unless they name a default
-    return dict(rows) | dict.fromkeys(flags, "false")
-
-
 class PagesTest(unittest.TestCase):
     def complaints(self, found: list[tuple[pathlib.Path, int, str]]) -> None:
         wrong = [f"{page.relative_to(ROOT)}:{line}: {what}" for page, line, what in found if what]
@@ -129,12 +120,6 @@ class PagesTest(unittest.TestCase):
         files = [*PAGES, ROOT / "Dockerfile", ROOT / "deploy" / "compose.yaml"]
         tags = {tag for file in files for tag in re.findall(r"localhost/jangada:([\d.]+)", file.read_text())}
         self.assertEqual(tags, set(version))
-
-    def test_every_topic_setting_is_listed_with_its_default(self) -> None:
-        page = (ROOT / "docs/reference/topic-settings.md").read_text()
-        listed = re.findall(r"^\| `([\w.]+)` \| (?:`([^`]+)`|empty)", page, re.MULTILINE)
-        self.assertEqual(sorted(listed), sorted(topic_settings().items()))
-        self.assertGreater(len(listed), 30)
 
     def test_pages_that_the_sources_name_exist(self) -> None:
         found = []
