@@ -101,6 +101,13 @@ class SurvivorsTest(BucketCase):
             self.restore()
         self.assertEqual([record.value for record in self.client.consume("orders")], [b"new1", b"new2"])
 
+    def test_a_loop_of_reads_from_offsets_stops_at_a_restore_between_two_of_them(self) -> None:
+        self.write_lost_record()
+        (lost,) = self.client.consume("orders", start={0: 0})
+        self.restore()
+        with self.assertRaisesRegex(jangada.JangadaError, "restored from a backup"):
+            self.client.consume("orders", start={0: lost.offset + 1})
+
     def test_readers_without_a_group_stop_at_a_cluster_that_awaits_its_restore(self) -> None:
         with self.readers_that_stop_with("awaits a restore"):
             self.lose_disk()

@@ -97,7 +97,7 @@ class Client(BaseClient):
         """
         options = ReadOptions(out_of_range, isolation)
         reading = read_topic(self._nodes, topic, start, partitions, follow, options)
-        self._read.note(topic, reading.topic_ids[topic])
+        self._read.note(topic, reading.topic_ids[topic], reading.cluster_id, isinstance(start, Mapping))
         return _records(reading, follow)
 
     def end_offsets(self, topic: str, *, isolation: Isolation = "read_committed") -> dict[int, int]:

@@ -79,7 +79,7 @@ class Client(BaseClient):
         """Start and end are fixed when the iteration begins."""
         nodes, options = self._nodes, ReadOptions(out_of_range, isolation)
         reading = await _in_thread(read_topic, nodes, topic, start, partitions, follow, options)
-        self._read.note(topic, reading.topic_ids[topic])
+        self._read.note(topic, reading.topic_ids[topic], reading.cluster_id, isinstance(start, Mapping))
         news = Signal()
         ahead = ReadAhead(nodes, lambda: news.set())
         ahead.add(reading.pieces)
