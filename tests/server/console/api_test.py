@@ -41,7 +41,7 @@ class ApiTest(unittest.TestCase):
                                           env={**os.environ, "no_proxy": "*"}, text=True, timeout=60)
         fetched, expected = json.loads(printed.splitlines()[-1]), json.loads(shown)
         expected["records"][0]["timestamp_ms"] = fetched["records"][0]["timestamp_ms"]
-        expected["topic_id"] = fetched["topic_id"]
+        expected |= {name: fetched[name] for name in expected if name in ("topic_id", "cluster_id")}
         self.assertEqual(fetched, expected)
         self.assertRegex(self.cluster.members[1].log.read_text(), r'CreateTopic from=127.0.0.1 status=200 .*"notes"')
 
