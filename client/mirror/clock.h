@@ -14,12 +14,6 @@ inline int64_t SteadyUs() {
   return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
 }
 
-/// Since 1970.
-inline int64_t DateMs() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-}
-
 class Stop {
  public:
   void Request() {

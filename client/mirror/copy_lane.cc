@@ -113,7 +113,8 @@ void CopyLane::Resume(const Taken& taken) {
     if (!ends[i].ok()) return ends[i].error();
     if (parts_.stop.requested()) return Error{ErrorCode::kShuttingDown, "stopped"};
     TRY_ASSIGN(std::optional<Record> last, LastRecordOf(places[i].where, copies[i]->state()));
-    return PartitionCopy::Ends{copies[i]->state(), std::move(last), *starts[i], *ends[i], DateMs()};
+    return PartitionCopy::Ends{copies[i]->state(), std::move(last), *starts[i], *ends[i],
+                               parts_.target.DateMs()};
   };
   for (size_t i = 0; i < probes.size(); ++i) {
     const Result<PartitionCopy::Ends> found = ends_of(i);

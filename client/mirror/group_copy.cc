@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "client/mirror/clock.h"
 #include "client/mirror/position_plan.h"
 #include "server/cluster/queue_config.h"
 
@@ -47,9 +46,10 @@ Status HandOver(const Target& target, const SourceGroup& group) {
 Result<int64_t> FirstJob(const Target& target, const SourceGroup& queue,
                          const TopicPartition& where, int64_t end) {
   const auto config = server::ParseQueueConfig({{server::kQueueStartKey, queue.start_rule}});
-  if (!config.ok() || config->start_ago_ms >= DateMs()) return int64_t{0};
+  if (!config.ok() || config->start_ago_ms >= target.DateMs()) return int64_t{0};
   if (config->start_ago_ms == 0) return end;
-  const OffsetQuery query{where, OffsetQuery::At::kTimestamp, DateMs() - config->start_ago_ms};
+  const OffsetQuery query{where, OffsetQuery::At::kTimestamp,
+                          target.DateMs() - config->start_ago_ms};
   TRY_ASSIGN(const auto found, target.client.ListOffsets({query}, target.timeout_ms));
   return found.front().offset < 0 ? end : found.front().offset;
 }

@@ -2,6 +2,7 @@
 // mirror.proto. Plain values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -21,6 +22,12 @@ struct Omissions {
   std::vector<Omission> topics;
   std::vector<Omission> groups;
 };
+
+inline void SortFaultsFirst(std::vector<Omission>& omissions) {
+  std::ranges::sort(omissions, [](const Omission& a, const Omission& b) {
+    return a.is_fault != b.is_fault ? a.is_fault : a.text < b.text;
+  });
+}
 
 inline std::string RefusedSetting(const std::string& topic, const std::string& key,
                                   const std::string& why) {

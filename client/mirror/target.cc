@@ -43,7 +43,7 @@ Status SetQueuePositions(const QueueCalls& queues, const std::string& queue,
 
 void WriteOmissions(std::vector<Omission> omissions, const std::string& of_what,
                     google::protobuf::RepeatedPtrField<v1::MirrorProcess::Omission>* out) {
-  std::ranges::stable_partition(omissions, &Omission::is_fault);
+  SortFaultsFirst(omissions);
   if (const int64_t more = std::ssize(omissions) - diagnosis::kMostOmissions; more > 0) {
     omissions.resize(diagnosis::kMostOmissions);
     omissions.back().text +=
@@ -147,6 +147,8 @@ Result<v1::DescribeMirrorsResponse> Target::Describe(const NamePattern& names,
   }
   return matching;
 }
+
+int64_t Target::DateMs() const { return client.core().loop.WallNowMs(); }
 
 Status Target::Promote(const std::string& topic) const {
   v1::PromoteRequest request;

@@ -58,6 +58,9 @@ struct Target {
   /// copy.
   Status SetStartRule(const SourceGroup& queue) const;
 
+  /// Since 1970, to compare with the timestamps of records.
+  int64_t DateMs() const;
+
   Client& client;
   int64_t timeout_ms = 0;  // of each call
 };

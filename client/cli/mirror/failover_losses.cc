@@ -100,7 +100,7 @@ Result<Lines> ExpiredRecords(const mirror::Target& target,
                              const v1::DescribeMirrorsResponse& mirrors) {
   TRY_ASSIGN(const TopicsView view, target.client.DescribeTopics({}, target.timeout_ms));
   std::map<std::string, int64_t> retention_ms;
-  const int64_t now_ms = mirror::DateMs();
+  const int64_t now_ms = target.DateMs();
   for (const TopicView& topic : view.topics) {
     const auto config = server::ParseTopicConfig(server::ValidOverrides(topic.configs));
     if (topic.is_mirror && config.ok() && config->retention_ms >= 0 &&

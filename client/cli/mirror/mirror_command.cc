@@ -77,7 +77,7 @@ std::vector<mirror::Omission> OmissionsOf(const v1::DescribeMirrorsResponse& mir
       for (const auto& one : *omissions) all.push_back({one.name(), one.text(), one.is_fault()});
     }
   }
-  std::ranges::stable_partition(all, &mirror::Omission::is_fault);
+  mirror::SortFaultsFirst(all);
   return all;
 }
 
