@@ -81,10 +81,11 @@ class ThreeNodesTest(CliTest):
     def test_leaders_are_transferred_and_the_new_one_is_awaited(self):
         name = self.topic(replicas=3)
         self.table("wait", "--caught-up", name)
+
+        def leader():
+            return next(one["leader"] for one in self.json("cluster leaders")[0]["partitions"] if one["topic"] == name)
         for path in ("table", "json"):
-            leader = self.json("cluster leaders")[0]["partitions"]
-            leader = next(one["leader"] for one in leader if one["topic"] == name)
-            to = leader % 3 + 1
+            to = wait_until(leader, 60, "a leader") % 3 + 1
             if path == "json":
                 self.assertEqual(self.json("partition transfer-leader", name, "0", str(to))[0]["leader"], to)
             else:
