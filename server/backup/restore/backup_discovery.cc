@@ -60,8 +60,10 @@ void BackupDiscovery::Publish() {
   // In this order, so that no other thread finds both unset when a listing shows a backup.
   context_.broker.SetAwaitsRestore(is_empty && has_found_.value_or(!has_asked_));
   context_.broker.SetAwaitsListing(awaits_listing);
-  is_empty&& has_found_.value_or(false) ? troubles::Note(kAwaited) : troubles::End(kAwaited);
-  awaits_listing&& has_asked_ ? troubles::Note(kUnlisted) : troubles::End(kUnlisted);
+  const bool has_backup = is_empty && has_found_.value_or(false);
+  const bool has_failed = awaits_listing && has_asked_;
+  has_backup ? troubles::Note(kAwaited) : troubles::End(kAwaited);
+  has_failed ? troubles::Note(kUnlisted) : troubles::End(kUnlisted);
 }
 
 }  // namespace jangada::server::backup
