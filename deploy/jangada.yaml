@@ -41,14 +41,18 @@ cluster:
   # Unit: true or false; default: false
   replace_lost_disks: false
 
+  # A lone node without records serves clients although another cluster lists its id and address.
+  # Unit: true or false; default: false
+  allow_second_cluster: false
+
   # An upgrade is finalized once all nodes have been live on the new version for this long. The
   # cluster then uses the new features, and no node can be downgraded. never: only `jangada cluster
   # finalize-upgrade` finalizes. The same on all nodes.
   # Unit: minutes; default: 1440
   finalize_upgrade_after_minutes: 1440
 
-# Threads that own partitions; 0 is one for each core that the process may use. On two cores those two shards
-# share a thread.
+# Threads that own partitions; nodes may differ. 0 is 1, 2, 4 or 8, as far as the process may use so many
+# cores. On two cores those two shards share a thread.
 # Unit: threads; default: 0
 shards: 0
 
@@ -373,6 +377,11 @@ storage:
   # serves reads. auto: 1 GiB or 5 % of the file system, whichever is less.
   # Unit: bytes; default: auto
   min_free_bytes: auto
+
+  # The node takes disk space ahead of need, above all for its ballast. Turn it off only for
+  # throwaway nodes: without ballast, a node exits when others fill its disk.
+  # Unit: true or false; default: true
+  reserve_space: true
 
   # A replica writes a checkpoint after this much of its log: what a restart replays at most.
   # Unit: bytes; default: 67108864

@@ -6,7 +6,7 @@
 #   release   optimised (default)
 #   debug     not optimised, DCHECK on
 #   asan      AddressSanitizer and UndefinedBehaviorSanitizer over everything of ours
-#   tsan      ThreadSanitizer, only the targets that link neither gRPC nor RocksDB
+#   tsan      ThreadSanitizer, only the tests with threads that call neither gRPC nor RocksDB
 #   fuzz      clang's libFuzzer with the sanitizers of asan, only the fuzz targets (scripts/fuzz.sh runs them)
 #   coverage  counts which lines the simulator reaches; builds only what scripts/sim.sh --coverage needs
 #

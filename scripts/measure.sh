@@ -4,6 +4,8 @@
 #   scripts/measure.sh failover [--kills N]        kill -9 of a leader to the partition's next acknowledgement
 #   scripts/measure.sh start [--rounds N]          the start of a node to its first acknowledgement, when it is new and
 #                                                  with 1,000 partitions; exits with 1 if that takes over 1 s or 10 s
+#   scripts/measure.sh dev [--rounds N]            the start of `jangada dev` to a group's first record, beside one
+#                                                  Kafka node; needs Java and Maven
 #   scripts/measure.sh steadiness [--against FOLDER]  changes of leader under full load; how fast a silent or killed
 #                                                  leader is replaced; beside the programs of another release
 #   scripts/measure.sh rolling [--from FOLDER]     each partition's longest pause in a rolling restart under full load,
@@ -21,6 +23,7 @@
 #                                                  the mirror's memory with many partitions; needs Java and Maven
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
+#   scripts/measure.sh cores                       idle cost and most memory of nodes with 1 GiB and 2, 16 or 96 pretended cores
 #
 # Each has --help with all its options. Builds first. Clusters live below build/, on ports of their own.
 # Exit: 0 measured (and, where records were written, all came back as acknowledged), 1 not, 2 wrong arguments.
@@ -30,8 +33,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | start | steadiness | rolling) ;;
-  partitions | throughput | compaction | tls | bucket | page-cache | mirror | burden) ;;
+  failover | start | dev | steadiness | rolling) ;;
+  partitions | throughput | compaction | tls | bucket | page-cache | mirror | burden | cores) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
@@ -40,5 +43,6 @@ esac
 [[ "$what" != page-cache ]] || what=page_cache
 programs=(jangada jangada-server)
 case "$what" in steadiness | rolling | bucket | page_cache | mirror) programs+=(kafka_load) ;; esac
+[[ "$what" != cores ]] || programs+=(pretended_machine slow_sync)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
 exec python3 "$ROOT/tests/bench/$what.py" "$@"

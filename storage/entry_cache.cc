@@ -37,6 +37,13 @@ void EntryCache::Put(GroupId group, const std::vector<raft::Entry>& entries) {
     run.push_back({entry, ages_.insert(ages_.end(), group)});
     bytes_ += entry.size();
   }
+  const size_t wanted_bytes = bytes_;
+  while (bytes_ > capacity_bytes_) EvictOldest();
+  evicted_bytes_ += wanted_bytes - bytes_;
+}
+
+void EntryCache::SetCapacity(size_t capacity_bytes) {
+  capacity_bytes_ = capacity_bytes;
   while (bytes_ > capacity_bytes_) EvictOldest();
 }
 

@@ -8,6 +8,7 @@
 #include <deque>
 #include <list>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -39,6 +40,11 @@ class EntryCache {
   void Release(GroupId group, raft::Index last);
   void Erase(GroupId group);
 
+  /// Drops the oldest entries that no longer fit.
+  void SetCapacity(size_t capacity_bytes);
+  /// How much Put has dropped for lack of room since the last call.
+  size_t TakeEvictedBytes() { return std::exchange(evicted_bytes_, 0); }
+
   size_t bytes() const { return bytes_; }
   CacheStats stats() const;
 
@@ -56,9 +62,6 @@ class EntryCache {
   std::vector<raft::Entry> LookupOffset(GroupId group, int64_t offset, raft::Index last,
                                         size_t max_bytes) const;
 
-  // Constant after construction.
-  const size_t capacity_bytes_;
-
   // Owned by the shard.
   // 1. bytes_ is the sum of size() over all runs, and at most capacity_bytes_ after every public
   // call.
@@ -66,7 +69,9 @@ class EntryCache {
   // 3. No run is empty.
   std::unordered_map<GroupId, Run> runs_;
   std::list<GroupId> ages_;
+  size_t capacity_bytes_;
   size_t bytes_ = 0;
+  size_t evicted_bytes_ = 0;
   CacheStats stats_;  // but for its sizes
 };
 

@@ -24,4 +24,6 @@ add_subdirectory(packages)
 add_subdirectory(sim)
 add_subdirectory(fuzz)
 
-jangada_tsan_target()
+# The programs that run several threads, and call neither gRPC nor RocksDB. Debian builds those two without
+# ThreadSanitizer, which then reports races that do not exist. kafka_tests and node_tests run whole nodes.
+jangada_tsan_target(base_tests kafka_tests monitoring_tests net_tests node_tests objects_tests security_tests)

@@ -1,4 +1,7 @@
-"""What pytest adds to every Python test: a node that crashes fails it, and a failure keeps the logs of the nodes."""
+"""What pytest adds to every Python test.
+
+Its nodes differ in their shards, a node that crashes fails it, and a failure keeps the logs of the nodes.
+"""
 
 import os
 import pathlib
@@ -8,12 +11,14 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.fixture.local_cluster import MIXED_SHARDS, Node
 from tests.fixture.server_runs import take_crashes
 
 NODE_LOGS = pytest.StashKey[pathlib.Path]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    Node.shards = MIXED_SHARDS
     folder = os.environ["JANGADA_NODE_LOGS"] = tempfile.mkdtemp(prefix="jangada-logs-")
     config.stash[NODE_LOGS] = pathlib.Path(folder)
 

@@ -20,10 +20,16 @@ using bucket::Ownership;
 
 /// A report shares a connection with heartbeats. It has room for about 100,000 markers a round.
 constexpr size_t kReportBytes = 4 << 20;
+constexpr size_t kReadsOfShard = 8;
+constexpr size_t kReadsOfNode = 32;
 
 }  // namespace
 
-BackupRounds::BackupRounds(const Context& context) : context_(context) {
+BackupRounds::BackupRounds(const Context& context)
+    : context_(context),
+      demands_(context.replicas.hosts().size()),
+      record_shares_(context.bucket.tuning().tail_bytes, demands_.size()),
+      report_shares_(kReportBytes, demands_.size()) {
   for (const auto& host : context.replicas.hosts()) {
     collectors_.push_back(std::make_unique<TailCollector>(*host, context.bucket, context.metadata));
   }
@@ -119,13 +125,16 @@ std::optional<int64_t> BackupRounds::NextDateMs(const BackupState& backup) {
 void BackupRounds::Collect(const BackupState& backup, int64_t date_ms, Callback<Status> done) {
   collects_since_us_ = context_.executor.NowUs();
   if (repeats_all_) previous_ms_ = 0;
-  const TailRequest request{.backup = backup,
-                            .date_ms = date_ms,
-                            .max_bytes = context_.bucket.tuning().tail_bytes / collectors_.size(),
-                            .report_bytes = kReportBytes / collectors_.size(),
-                            .repeats_all = std::exchange(repeats_all_, false)};
+  TailRequest request{
+      .backup = backup,
+      .date_ms = date_ms,
+      .reads_at_once = std::clamp<size_t>(kReadsOfNode / collectors_.size(), 1, kReadsOfShard),
+      .repeats_all = std::exchange(repeats_all_, false)};
   auto on_collected = [this, request,
                        done = std::move(done)](std::vector<ShardTail> parts) mutable {
+    std::ranges::transform(parts, demands_.begin(), [](const ShardTail& part) {
+      return Demand{part.record_bytes, part.commits.report.ByteSizeLong()};
+    });
     OnCollected(request, std::move(parts));
     done({});
   };
@@ -133,6 +142,8 @@ void BackupRounds::Collect(const BackupState& backup, int64_t date_ms, Callback<
       collectors_.size(),
       PostedTo<std::vector<ShardTail>>(context_.executor, std::move(on_collected)));
   for (size_t i = 0; i < collectors_.size(); ++i) {
+    request.max_bytes = record_shares_.Renew(i, demands_[i].record_bytes);
+    request.report_bytes = report_shares_.Renew(i, demands_[i].report_bytes);
     context_.replicas.hosts()[i]->shard().Post(
         [&collector = *collectors_[i], request, reply = std::move(replies[i])]() mutable {
           collector.Collect(request, std::move(reply));

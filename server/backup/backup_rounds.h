@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/busy_mark.h"
+#include "base/demand_shares.h"
 #include "server/backup/context.h"
 #include "server/backup/tail_collector.h"
 
@@ -40,6 +41,11 @@ class BackupRounds {
     int32_t complete_partitions = 0;
     Bytes commit_report = {};
   };
+  /// What a shard added to the last tail.
+  struct Demand {
+    size_t record_bytes = 0;
+    size_t report_bytes = 0;
+  };
   /// It is collected, and must be written before any other.
   struct Tail {
     uint32_t generation = 0;
@@ -60,6 +66,9 @@ class BackupRounds {
 
   const Context& context_;
   std::vector<std::unique_ptr<TailCollector>> collectors_;  // each belongs to its shard
+  std::vector<Demand> demands_;
+  DemandShares record_shares_;
+  DemandShares report_shares_;
 
   BusyMark round_;
   bool is_deposed_ = false;

@@ -10,7 +10,6 @@
 namespace jangada::server::backup {
 namespace {
 
-constexpr size_t kPartitionsAtOnce = 8;
 constexpr size_t kReadBytes = 1 << 20;
 
 }  // namespace
@@ -45,12 +44,12 @@ void TailCollector::Collect(const TailRequest& request, Callback<ShardTail> done
   std::ranges::rotate(readers, std::ranges::lower_bound(readers, first_reader_, {}, &Led::group));
   const size_t count = readers.size();
   ForEach(
-      host_.shard(), count, kPartitionsAtOnce,
+      host_.shard(), count, request.reads_at_once,
       [this, readers = std::move(readers)](size_t i, Callback<Status> read) {
         ReadRecords(readers[i], std::move(read));
       },
       [this, done = std::move(done)](const Status&) mutable {
-        ShardTail tail{.has_more = has_more_};
+        ShardTail tail{.record_bytes = bytes_, .has_more = has_more_};
         AddPartitions(&tail);
         AddCoordinators(&tail);
         AddDecisions(&tail);

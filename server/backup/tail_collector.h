@@ -21,6 +21,7 @@ struct TailRequest {
   int64_t date_ms = 0;
   size_t max_bytes = 0;      // of records, about
   size_t report_bytes = 0;   // of the commits in a report, about
+  size_t reads_at_once = 1;  // each may pass max_bytes by a batch
   bool repeats_all = false;  // the tail is to need no earlier one
 };
 
@@ -32,6 +33,7 @@ struct ShardTail {
   size_t partition_claims = 0;  // the first of them; coordinators follow
   int64_t needs_from_ms = std::numeric_limits<int64_t>::max();
   bool has_erased = true;
+  size_t record_bytes = 0;
   bool has_more = false;  // records did not fit
 };
 

@@ -13,10 +13,6 @@
 namespace jangada::server {
 namespace {
 
-/// A bound on what a restart replays, for the whole node.
-constexpr size_t kMaxReplayBytes = size_t{1} << 30;
-constexpr size_t kMaxBacklogBytes = size_t{256} << 20;
-
 constexpr int64_t kTickMs = 10;
 /// An election timeout of so many heartbeat intervals can spare the answer to one heartbeat.
 constexpr raft::Ticks kSilenceIntervals = 5;
@@ -78,11 +74,12 @@ ReplicaManager::ReplicaManager(Context context, std::vector<storage::GroupState>
   const size_t shards = context_.shards.size();
   CHECK_GT(shards, 0u);
   const Config& config = context_.config;
+  const NodeLimits limits{
+      .cache_bytes = static_cast<size_t>(config.storage.cache_bytes),
+      .backlog_bytes = std::max(context_.backlog_bytes,
+                                2 * static_cast<size_t>(config.raft.max_inflight_bytes))};
   ShardReplicas::Options options{
-      .cache_bytes = static_cast<size_t>(config.storage.cache_bytes) / shards,
-      .max_replay_bytes = kMaxReplayBytes / shards,
-      .max_backlog_bytes = std::max(kMaxBacklogBytes / shards,
-                                    2 * static_cast<size_t>(config.raft.max_inflight_bytes)),
+      .budgets = std::make_shared<NodeBudgets>(limits, shards),
       .batched_heartbeats = {.self = config.self(),
                              .shards = static_cast<uint32_t>(shards),
                              .interval_us = config.raft.heartbeat_ms * 1000},
@@ -183,11 +180,13 @@ void ReplicaManager::StepAll(std::vector<GroupMessage> messages) {
 }
 
 void ReplicaManager::OnHeartbeatBatch(NodeId from, HeartbeatBatch heartbeats) {
-  if (heartbeats.shards != hosts_.size() || heartbeats.shard >= hosts_.size()) return;
-  ShardReplicas& host = *hosts_[heartbeats.shard];
-  host.shard().Post([&host, from, heartbeats = std::move(heartbeats)] {
-    host.batched_heartbeats().OnHeartbeatBatch(from, heartbeats);
-  });
+  const size_t step = std::gcd(size_t{heartbeats.lanes}, hosts_.size());
+  const auto batch = std::make_shared<const HeartbeatBatch>(std::move(heartbeats));
+  for (size_t i = batch->lane % step; i < hosts_.size(); i += step) {
+    hosts_[i]->shard().Post([&host = *hosts_[i], from, batch] {
+      host.batched_heartbeats().OnHeartbeatBatch(from, *batch);
+    });
+  }
 }
 
 void ReplicaManager::OnPeerUnreachable(NodeId peer, bool refused) {

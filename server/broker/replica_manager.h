@@ -37,6 +37,7 @@ class ReplicaManager final : public LocalReplicas {
     storage::Cleaner* cleaner = nullptr;      // likewise
     /// For each table of a coordinator, by the node's memory; nullopt: their defaults.
     std::optional<size_t> coordinator_bytes = {};
+    size_t backlog_bytes = NodeLimits().backlog_bytes;  // see WriteBacklog
   };
 
   /// `loaded`: what the store found at start.
@@ -102,7 +103,7 @@ class ReplicaManager final : public LocalReplicas {
   void Step(GroupId group, raft::Message message);
   /// In their order for each group.
   void StepAll(std::vector<GroupMessage> messages);
-  /// To the shard that it is for; dropped if the peer shares its groups out in another way.
+  /// To each shard that may own a group of its lane: one, once both nodes agree on the lanes.
   void OnHeartbeatBatch(NodeId from, HeartbeatBatch heartbeats);
   void OnPeerUnreachable(NodeId peer, bool refused);
 

@@ -16,6 +16,7 @@ constexpr size_t kMaxElections = 64;
 constexpr int64_t kQuickIntervals = 2;
 /// A line of handovers that stands still is dropped, lest it resume long after the drain has ended.
 constexpr int64_t kStalledHandoversUs = 1'000'000;
+constexpr int64_t kBudgetCheckUs = 1'000'000;
 
 /// `replica` is null if it does not run.
 ReplicaTally TallyOf(const ReplicatedLog* replica, bool in_trash) {
@@ -51,8 +52,7 @@ ShardReplicas::ShardReplicas(const Options& options, Executor& shard, storage::L
       store_(store),
       transport_(transport),
       observer_(observer),
-      cache_(options.cache_bytes),
-      backlog_(options.max_backlog_bytes),
+      cache_(options.budgets->cache.least()),
       batched_heartbeats_(options.batched_heartbeats, shard_, transport),
       elections_(options.max_elections.value_or(kMaxElections),
                  kQuickIntervals * options.batched_heartbeats.interval_us, shard_,
@@ -66,7 +66,7 @@ ReplicaContext ShardReplicas::context() {
           .store = store_,
           .cache = cache_,
           .transport = transport_,
-          .backlog = backlog_,
+          .backlog = options_.budgets->backlog,
           .batched_heartbeats = &batched_heartbeats_,
           .date = options_.date,
           .elections = &elections_,
@@ -122,7 +122,7 @@ void ShardReplicas::Start(GroupId group, Slot slot, const storage::GroupState& s
     OnFatal(group, status.error());
     return;
   }
-  if (!std::exchange(watching_replay_, true)) BoundReplay();
+  if (!std::exchange(checks_budgets_, true)) CheckBudgets();
 }
 
 void ShardReplicas::AfterStart(GroupId group, std::function<void()> task) {
@@ -262,6 +262,9 @@ void ShardReplicas::StopAll(Callback<> done) {
 
 ReplicaTotals ShardReplicas::stats(bool per_partition) const {
   ReplicaTotals stats{.counters = counters_of_erased_, .cache = cache_.stats()};
+  // The shards' figures add up to the option, also while a part of it is granted to none.
+  stats.cache.capacity_bytes =
+      options_.budgets->cache.budget() / options_.batched_heartbeats.shards;
   for (const auto& [group, slot] : logs_) {
     stats.counters.Add(slot.replicated->counters());
     // A deleted topic raises no alert, and its series would collide with a new one's of its name.
@@ -394,29 +397,40 @@ void ShardReplicas::CheckActive() {
   }
 }
 
-/// Checkpoints the replicas with the most to replay, as many as it takes: where the load is spread
-/// over thousands of partitions, each holds little.
-void ShardReplicas::BoundReplay() {
+void ShardReplicas::CheckBudgets() {
   if (stopping_) return;
+  cache_.SetCapacity(
+      options_.budgets->cache.Renew(options_.batched_heartbeats.shard, cache_.TakeEvictedBytes()));
+  BoundReplay();
+  shard_.After(kBudgetCheckUs, [this] { CheckBudgets(); });
+}
+
+/// Checkpoints the replicas with the most to replay, as many as it takes: where the load is spread
+/// over thousands of partitions, each holds little. A shard may hold what the others leave of the
+/// node's limit, and always an equal share of it.
+void ShardReplicas::BoundReplay() {
   CheckActive();
-  if (replay_bytes_ > options_.max_replay_bytes) {
-    std::vector<std::pair<size_t, GroupId>> sizes;
-    replay_bytes_ = 0;
-    for (auto& [group, slot] : logs_) {
-      slot.replay_bytes = slot.replicated->replica().replay_bytes();
-      replay_bytes_ += slot.replay_bytes;
-      if (slot.replay_bytes > 0) sizes.emplace_back(slot.replay_bytes, group);
-    }
-    replicas_checked_ += logs_.size();
-    std::ranges::sort(sizes, std::greater());
-    size_t left = replay_bytes_;
-    for (const auto& [bytes, group] : sizes) {
-      if (left <= options_.max_replay_bytes) break;
-      left -= bytes;
-      Find(group)->replica().TakeCheckpoint(nullptr);
-    }
+  NodeBudgets& node = *options_.budgets;
+  const size_t of_others = node.replay_bytes - reported_replay_bytes_;
+  node.replay_bytes += replay_bytes_ - std::exchange(reported_replay_bytes_, replay_bytes_);
+  const size_t limit = std::max(node.max_replay_bytes / options_.batched_heartbeats.shards,
+                                node.max_replay_bytes - std::min(of_others, node.max_replay_bytes));
+  if (replay_bytes_ <= limit) return;
+  std::vector<std::pair<size_t, GroupId>> sizes;
+  replay_bytes_ = 0;
+  for (auto& [group, slot] : logs_) {
+    slot.replay_bytes = slot.replicated->replica().replay_bytes();
+    replay_bytes_ += slot.replay_bytes;
+    if (slot.replay_bytes > 0) sizes.emplace_back(slot.replay_bytes, group);
   }
-  shard_.After(options_.checkpoint_check_us, [this] { BoundReplay(); });
+  replicas_checked_ += logs_.size();
+  std::ranges::sort(sizes, std::greater());
+  size_t left = replay_bytes_;
+  for (const auto& [bytes, group] : sizes) {
+    if (left <= limit) break;
+    left -= bytes;
+    Find(group)->replica().TakeCheckpoint(nullptr);
+  }
 }
 
 }  // namespace jangada::server

@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "base/executor.h"
+#include "server/broker/node_budgets.h"
 #include "server/broker/replica_survey.h"
 #include "server/broker/replica_totals.h"
 #include "server/partition/partition.h"
 #include "server/replication/batched_heartbeats.h"
 #include "server/replication/election_queue.h"
-#include "server/replication/write_queue.h"
 #include "storage/entry_cache.h"
 
 namespace jangada::server::groups {
@@ -59,11 +59,7 @@ std::optional<NodeId> Successor(const raft::RaftStatus& status,
 class ShardReplicas final : public ReplicaObserver {
  public:
   struct Options {
-    size_t cache_bytes = 32 << 20;
-    /// Of all groups of the shard: beyond it those with the most to replay write checkpoints.
-    size_t max_replay_bytes = 512 << 20;
-    size_t max_backlog_bytes = 128 << 20;  // see WriteBacklog
-    int64_t checkpoint_check_us = 1'000'000;
+    std::shared_ptr<NodeBudgets> budgets = std::make_shared<NodeBudgets>();
     BatchedHeartbeats::Options batched_heartbeats;
     const ClusterClock* date = nullptr;       // the node's; see ReplicaContext
     const PeerLevels* peer_levels = nullptr;  // likewise
@@ -161,6 +157,7 @@ class ShardReplicas final : public ReplicaObserver {
              const raft::Membership& bootstrap);
   void HandOverNext();
   void CheckActive();
+  void CheckBudgets();
   void BoundReplay();
 
   // Constant after construction.
@@ -172,21 +169,21 @@ class ShardReplicas final : public ReplicaObserver {
 
   // Owned by the shard. Destroyed in this order's reverse: partitions before what they use.
   storage::EntryCache cache_;
-  WriteBacklog backlog_;
   BatchedHeartbeats batched_heartbeats_;
   ElectionQueue elections_;
   Handovers handovers_;
   std::vector<GroupId> active_;  // since the last CheckActive
   std::unordered_map<GroupId, Slot> logs_;
-  size_t replay_bytes_ = 0;          // of all replicas, as each was last checked
-  ClusterMetadataPtr in_sync_with_;  // null unless tally_ found all in sync, and still holds
+  size_t replay_bytes_ = 0;           // of all replicas, as each was last checked
+  size_t reported_replay_bytes_ = 0;  // this shard's part of the node's sum
+  ClusterMetadataPtr in_sync_with_;   // null unless tally_ found all in sync, and still holds
   ReplicaTally tally_;
   uint64_t replicas_checked_ = 0;
   ReplicaCounters counters_of_erased_;
   /// Groups whose old replica still erases what it wrote, and how each is to start anew after that,
   /// if it came back meanwhile.
   std::map<GroupId, std::function<void()>> erasing_;
-  bool watching_replay_ = false;
+  bool checks_budgets_ = false;
   bool stopping_ = false;
 };
 

@@ -114,6 +114,10 @@ inline constexpr uint32_t kLetterWriterFeatureLevel = 14;
 inline constexpr uint32_t kMirrorFeatureLevel = 15;
 /// A mirror's commands and checkpoints say which records it keeps though its source lacks them.
 inline constexpr uint32_t kKeptRecordsFeatureLevel = 16;
+/// Programs that know this level return no leadership to a node that reports a bad link.
+inline constexpr uint32_t kBadLinkFeatureLevel = 16;
+/// Nodes batch their heartbeats though their numbers of shards differ. Nothing is stored for it.
+inline constexpr uint32_t kHeartbeatLanesFeatureLevel = 16;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

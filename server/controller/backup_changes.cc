@@ -199,8 +199,8 @@ int32_t RestoredReplicasOf(const ClusterMetadata& metadata, const TopicInfo& top
 }
 
 Result<BackupChange> PlanBackupChange(const ClusterMetadata& metadata,
-                                      const std::vector<Candidate>& candidates,
-                                      BackupChange change) {
+                                      const std::vector<Candidate>& candidates, BackupChange change,
+                                      size_t shards) {
   if (change.kind != Kind::kRestore) return change;
   if (IsSameRestore(metadata, change.state)) {
     change.image.clear();
@@ -213,9 +213,10 @@ Result<BackupChange> PlanBackupChange(const ClusterMetadata& metadata,
   for (const auto& topic : image.StoredTopics()) {
     const std::shared_ptr<TopicInfo> restored = Unplaced(*topic);
     restored->replication_factor = RestoredReplicasOf(metadata, *topic);
-    TRY_ASSIGN(const Assignment assignment,
+    TRY_ASSIGN(Assignment assignment,
                PlacePartitions(placed, candidates, static_cast<int32_t>(topic->partitions.size()),
                                restored->replication_factor));
+    SpreadLeadersOverShards(shards, &assignment);
     for (PartitionInfo& partition : restored->partitions) {
       partition.replicas = assignment.at(static_cast<size_t>(partition.partition));
       partition.first_voters = partition.replicas;

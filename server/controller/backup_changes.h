@@ -25,10 +25,11 @@ bool IsSameRestore(const ClusterMetadata& metadata, const BackupState& wanted);
 /// How many replicas a topic of an image gets in this cluster.
 int32_t RestoredReplicasOf(const ClusterMetadata& metadata, const TopicInfo& topic);
 
-/// The change as its record has it: a restore gets its partitions placed on `candidates`.
+/// The change as its record has it: a restore gets its partitions placed on `candidates`, which
+/// have so many `shards`.
 Result<BackupChange> PlanBackupChange(const ClusterMetadata& metadata,
-                                      const std::vector<Candidate>& candidates,
-                                      BackupChange change);
+                                      const std::vector<Candidate>& candidates, BackupChange change,
+                                      size_t shards = 1);
 /// See ApplyRecord.
 Status ApplyBackupChange(const BackupChange& change, ClusterMetadata* metadata);
 

@@ -65,6 +65,8 @@ class ControllerHost {
                                       int32_t replication_factor) const = 0;
   /// By the options that the newest metadata gives this node, and what the nodes told last.
   virtual TrashPolicy CurrentTrashPolicy() const = 0;
+  /// Of this node. Placement assumes that the others have as many.
+  virtual size_t ShardCount() const = 0;
   /// An upgrade is finalized after so long without trouble; negative: only by an operator.
   virtual int64_t FinalizeUpgradeAfterUs() const = 0;
   /// The node must stop, with this sentence: the cluster refuses it, or group 0's log can't be

@@ -242,7 +242,8 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterQueue& request) 
 
 Result<record::Body> ControllerLeader::Plan(const request::ChangeBackup& request) const {
   TRY(CheckNotFinalizing(kBucketFeatureLevel));
-  TRY_ASSIGN(BackupChange change, PlanBackupChange(metadata(), FitCandidates(), request.change));
+  TRY_ASSIGN(BackupChange change, PlanBackupChange(metadata(), FitCandidates(), request.change,
+                                                   context_.host.ShardCount()));
   return record::Body(record::ChangeBackup{std::move(change)});
 }
 

@@ -1,6 +1,8 @@
 #include "server/controller/placement.h"
 
 #include <algorithm>
+#include <set>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -200,6 +202,22 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
   }
   load.LevelLeaders(&placed);
   return placed;
+}
+
+void SpreadLeadersOverShards(size_t shards, Assignment* placed) {
+  std::set<NodeId> leaders;
+  for (const std::vector<NodeId>& replicas : *placed) leaders.insert(replicas.front());
+  std::vector<std::map<NodeId, int>> led_on_shard(shards);
+  for (size_t i = 0; i < placed->size(); ++i) {
+    // Two turns of the nodes are enough to choose from, and keep the cost linear.
+    const auto near =
+        std::span(*placed).subspan(i, std::min(2 * leaders.size(), placed->size() - i));
+    std::map<NodeId, int>& led = led_on_shard[i % shards];
+    const auto best = std::ranges::min_element(
+        near, {}, [&led](const std::vector<NodeId>& replicas) { return led[replicas.front()]; });
+    ++led[best->front()];
+    std::rotate(near.begin(), best, best + 1);
+  }
 }
 
 record::ReplicaChange ChangeTo(const PartitionInfo& partition, std::vector<NodeId> replicas) {

@@ -36,6 +36,11 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
                                    int32_t replication_factor,
                                    const std::list<Assignment>& under_way = {});
 
+/// Reorders new partitions, so that those which a node leads are spread over all its shards.
+/// Consecutive partitions go to consecutive shards, and nodes take turns in leading them: left so,
+/// each of 3 nodes would lead on only 4 of its 12 shards.
+void SpreadLeadersOverShards(size_t shards, Assignment* placed);
+
 /// The change of a partition's replicas to these, from what the metadata says of it now.
 record::ReplicaChange ChangeTo(const PartitionInfo& partition, std::vector<NodeId> replicas);
 

@@ -153,6 +153,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
     TRY(CheckRoomFor(static_cast<size_t>(std::max(request.partitions, 0))));
     TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), request.partitions,
                                                 placed_replicas, state_->assignments_under_way));
+    SpreadLeadersOverShards(context_.host.ShardCount(), &body.assignment);
     return record::Body(std::move(body));
   }
   TRY(CheckRoomFor(request.assignment.size()));
@@ -188,6 +189,7 @@ Result<record::Body> ControllerLeader::PlanInternalTopic(const char* name, Topic
   body.replication_factor = WantedReplicasOf(metadata());
   TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), partitions,
                                               DefaultReplicasOf(metadata())));
+  SpreadLeadersOverShards(context_.host.ShardCount(), &body.assignment);
   return record::Body(std::move(body));
 }
 
@@ -262,6 +264,7 @@ Result<record::Body> ControllerLeader::PlanPartitions(
                        "drained: add the partitions when there are enough"};
     }
     body.assignment = *std::move(placed);
+    SpreadLeadersOverShards(context_.host.ShardCount(), &body.assignment);
     return record::Body(std::move(body));
   }
   if (request.assignment.size() != static_cast<size_t>(request.total - present)) {

@@ -29,6 +29,7 @@
 #include "server/node/adapters/local_recovery.h"
 #include "server/node/adapters/local_sampler.h"
 #include "server/node/adapters/local_security.h"
+#include "server/node/checks/option_report.h"
 #include "server/node/checks/self_check.h"
 #include "server/node/identity/log_presence.h"
 #include "server/node/identity/rollback_guard.h"
@@ -69,18 +70,6 @@ void SetTopicDefaults(const Config::Kafka& config, kafka::HandlerContext& handle
   handlers.default_partitions = static_cast<int32_t>(config.default_partitions);
   handlers.default_replicas =
       config.default_replicas == Config::kAuto ? 0 : static_cast<int32_t>(config.default_replicas);
-}
-
-std::vector<NodeOption> OptionsOf(const Config& config) {
-  std::vector<NodeOption> options;
-  for (ConfigOption& option : DescribeConfigWithAliases(config)) {
-    options.push_back({.key = std::move(option.key),
-                       .value = std::move(option.value),
-                       .default_value = std::move(option.default_value),
-                       .unit = std::move(option.unit),
-                       .help = std::move(option.help)});
-  }
-  return options;
 }
 
 }  // namespace
@@ -126,11 +115,11 @@ struct Node::Impl {
   std::unique_ptr<RollbackGuard> rollback_guard;
   ThreadExecutor generations_thread{"generations"};  // its syncs must not hold up the log's
   ThreadExecutor duplicates_thread{"duplicates"};    // stops before the shards go
-  Workers workers{std::clamp<size_t>(allowance.processors, 2, 7) + 1};  // likewise
-  std::unique_ptr<NodeCleaner> cleaner;           // stops before the store goes
-  std::unique_ptr<ThreadExecutor> writer;         // likewise
-  std::unique_ptr<storage::RocksLogStore> store;  // stops before the shards go
-  std::unique_ptr<storage::S3Store> bucket;       // likewise; null: the node has none
+  Workers workers{WorkerCount(allowance)};           // likewise
+  std::unique_ptr<NodeCleaner> cleaner;              // stops before the store goes
+  std::unique_ptr<ThreadExecutor> writer;            // likewise
+  std::unique_ptr<storage::RocksLogStore> store;     // stops before the shards go
+  std::unique_ptr<storage::S3Store> bucket;          // likewise; null: the node has none
   std::unique_ptr<security::Security> security;
   quotas::Throttle throttle;
   std::unique_ptr<LocalLetterGate> letter_gate;
@@ -201,6 +190,9 @@ Status Node::Impl::OpenDisk() {
   options.format = StoreFormatOf(folder->meta());
   options.disk_id = folder->meta().disk_id;
   options.min_free_bytes = MinFreeBytes(config);
+  options.reserves_space = config.storage.reserve_space;
+  // An eighth of a segment is always allocated ahead.
+  if (!options.reserves_space) options.segments.segment_bytes = 8 << 20;
   options.keeps_parity = true;
   const int64_t window = config.storage.page_cache_bytes;
   options.segments.page_cache_bytes =
@@ -229,6 +221,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
                .queue_memory = std::make_shared<queues::QueueMemory>(room),
                .letter_gate = letter_gate.get()},
       .coordinator_bytes = allowance.Scale(groups::kMaxShardBytes),
+      .backlog_bytes = BacklogBytes(allowance),
       .on_status_round = [this] { watch->Look(); },
       // Before that a client might be told of old topics and nodes, and believe it for minutes.
       .on_current =
@@ -248,13 +241,16 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .cleaner = &cleaner->cleaner(),
       .objects = bucket.get()};
   surroundings.base.duplicate_checker = std::make_shared<DuplicateChecker>(duplicates_thread);
-  for (size_t i = 0; i < ShardThreadCount(config, allowance); ++i) {
+  const ShardCounts counts = CountShards(config, allowance, folder->meta().feature_level);
+  log::Info("divides its partitions shards={} threads={}", counts.shards, counts.threads);
+  for (size_t i = 0; i < counts.threads; ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     transport->FlushAfterTurnsOf(*shards.back());
   }
-  for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
+  for (size_t i = 0; i < counts.shards; ++i) {
     surroundings.shards.push_back(shards[i % shards.size()].get());
   }
+  surroundings.claim_note = Note(storage::DataFolder::kClaimFile);
   surroundings.scrub_file = ScrubOfFiles(*folder, *store, generations_thread, *shards.front());
   services->Assemble(surroundings, std::move(loaded));
   local_security = std::make_unique<LocalSecurity>(*security, services->broker());
@@ -268,16 +264,18 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
                                                               .load_config = load_config});
   reporter = std::make_unique<NodeReporter>(
       services->broker(),
-      std::make_unique<LocalSampler>(LocalSampler::Context{.identity = *identity,
-                                                           .store = *store,
-                                                           .transport = *transport,
-                                                           .shards = shards,
-                                                           .replicas = services->replicas(),
-                                                           .damage = store->damage(),
-                                                           .upkeep = services->upkeep(),
-                                                           .tls = tls.get(),
-                                                           .self_check = *self_check,
-                                                           .processors = allowance.processors}));
+      std::make_unique<LocalSampler>(LocalSampler::Context{
+          .identity = *identity,
+          .store = *store,
+          .transport = *transport,
+          .shards = shards,
+          .replicas = services->replicas(),
+          .damage = store->damage(),
+          .upkeep = services->upkeep(),
+          .tls = tls.get(),
+          .self_check = *self_check,
+          .processors = allowance.processors,
+          .on_small_echo = std::bind_front(&NodeServices::OnEcho, services.get())}));
 }
 
 void Node::Impl::Reconfigure(const Config& before, const Config& now) {
@@ -307,18 +305,21 @@ Status Node::Impl::Start() {
   log::Info("opened data directory path={} node={} disk={} groups={}", config.data_dir,
             config.node.id, identity->Get().disk_id.ToString(), loaded.size());
   const SavedNote note = Note(storage::DataFolder::kRunsFile);
-  runs = std::make_unique<RunHistory>(note.loaded, PresentRun(generations_thread));
+  // A new disk is refused until it is admitted, and those exits are no crashes of a member.
+  const std::string past_runs = identity->Get().IsEmpty() ? std::string() : note.loaded;
+  runs = std::make_unique<RunHistory>(past_runs, PresentRun(generations_thread));
   note.save(runs->Encode());
   log::Info("sized for its limits processors={} memory_bytes={} open_files={} connections={}",
             allowance.processors, allowance.memory_bytes, descriptors::Limit(),
             descriptors::Current().clients);
   BuildServices(std::move(loaded));
+  // First in the shard's queue, or the status of a peer that connects at once would be dropped.
+  services->controller_shard().Post([this] { services->Open(); });
   TRY(transport->Start(config.peer.listen));
   TRY(OpenGrpcServer());
   TRY(OpenListeners());
   for (const auto& shard : shards) shard->Start();
   kafka_listener->Start();
-  services->controller_shard().Post([this] { services->Open(); });
   log::Info("listening grpc={} kafka={} peer={} http={}", config.grpc.listen.ToString(),
             config.kafka.listen.ToString(), config.peer.listen.ToString(),
             config.http.listen.ToString());
@@ -343,12 +344,13 @@ Status Node::Impl::OpenGrpcServer() {
   grpc_options.certificate = tls.get();
   grpc_options.max_message_bytes = static_cast<size_t>(config.limits.max_request_bytes);
   grpc_options.group_lag_every_us = kGroupLagEveryUs;
-  grpc_options.config = OptionsOf(config);
+  grpc_options.config = NodeOptionsOf(config);
   grpc_options.reporter = reporter.get();
   grpc_options.tls = grpc_tls.get();
   grpc_options.security = security.get();
   grpc_options.throttle = &throttle;
   grpc_options.workers = &workers;
+  grpc_options.check_serving = [this] { return services->CheckServing(); };
   grpc_options.quota_admin = local_quotas.get();
   grpc_options.authentication = config.security.authentication;
   grpc_options.login = {config.oidc.issuer, config.oidc.cli_client_id, config.oidc.scopes};
@@ -384,7 +386,8 @@ Status Node::Impl::OpenListeners() {
                           .max_fetch_bytes_in_flight = allowance.Scale(kMaxKafkaFetchBytesInFlight),
                           .throttle = &throttle,
                           .quota_admin = local_quotas.get(),
-                          .workers = &workers});
+                          .workers = &workers,
+                          .check_serving = [this] { return services->CheckServing(); }});
   SetTopicDefaults(config.kafka, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;

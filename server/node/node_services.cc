@@ -16,10 +16,6 @@ namespace {
 /// Of group 0's log in one read.
 constexpr size_t kReadBytes = 1 << 20;
 
-Endpoint Advertised(const Config::Listener& listener) {
-  return listener.advertised.value_or(listener.listen);
-}
-
 }  // namespace
 
 NodeServices::NodeServices(const Config& config, SavedIdentity& identity, uint64_t seed,
@@ -66,7 +62,8 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                               .base = base,
                               .peer_levels = &peer_levels_,
                               .cleaner = surroundings.cleaner,
-                              .coordinator_bytes = surroundings.coordinator_bytes},
+                              .coordinator_bytes = surroundings.coordinator_bytes,
+                              .backlog_bytes = surroundings.backlog_bytes},
       std::move(loaded));
   broker_ = std::make_unique<LocalBroker>(LocalBroker::Context{.config = config_,
                                                                .replicas = *replicas_,
@@ -83,6 +80,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                                .metadata = metadata_,
                                .store = *store_,
                                .disk_stall_ms = config_.raft.disk_stall_ms,
+                               .election_timeout_ms = config_.raft.election_timeout_ms,
                                .rollback_guard = rollback_guard_,
                                .commit = surroundings.commit,
                                .has_bucket = bucket_ != nullptr},
@@ -107,8 +105,10 @@ void NodeServices::Assemble(const Surroundings& surroundings,
   dispatcher_.Attach(*replicas_, *publisher_, *broker_, upkeep_->checker,
                      {.check = [this](const PeerIdentity& peer) { return CheckRollback(peer); },
                       .on_admitted = [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); },
-                      .on_status = [this](const NodeStatus& status) { OnPeerStatus(status); }});
+                      .on_status = [this](const NodeStatus& status) { OnPeerStatus(status); },
+                      .on_claim = [this](const PeerIdentity& caller) { OnClaim(caller); }});
   AssembleBackup(base.workers);
+  AssembleSecondClusterGuard(surroundings.claim_note);
 }
 
 void NodeServices::AssembleBackup(Workers* workers) {
@@ -134,7 +134,7 @@ void NodeServices::OnStatusRound() {
   controller_services_->NoteCurrency();
   broker_->SetNodes(LookAtNodes());
   leaders_.EraseDeleted(*metadata_.Get());
-  drain_->HandOverWithoutBucket();
+  drain_->HandOverIfUnfit();
   if (store_->may_have_lost_groups()) CheckIfInSyncAgain();
 }
 
@@ -232,6 +232,7 @@ void NodeServices::Close(Callback<> done) {
   publisher_->Stop();
   upkeep_->Stop();
   backup_->Stop();
+  second_cluster_->Stop();
   dispatcher_.SetControllerServices(nullptr);
   broker_->SetController(nullptr);
   broker_->handovers().Release();
@@ -246,33 +247,6 @@ void NodeServices::Close(Callback<> done) {
 void NodeServices::Fatal(const Error& error) {
   if (fatal_said_.exchange(true)) return;
   on_fatal_(error);
-}
-
-NodeInfo NodeServices::Self() const {
-  NodeInfo self;
-  self.id = config_.self();
-  self.disk_id = identity_.Get().disk_id;
-  self.rack = config_.node.rack;
-  self.peer = Advertised(config_.peer);
-  self.grpc = Advertised(config_.grpc);
-  self.kafka = Advertised(config_.kafka);
-  for (const Config::NamedListener& listener : config_.kafka.listeners) {
-    self.kafka_listeners[listener.name] = Advertised(listener);
-  }
-  self.http = Advertised(config_.http);
-  return self;
-}
-
-PeerIdentity NodeServices::IdentityForPeers() const {
-  const NodeIdentity known = identity_.Get();
-  PeerIdentity self{.protocol_version = FeaturesOf(metadata_.Get()->feature_level).peer_protocol,
-                    .cluster_id = known.cluster_id,
-                    .node = known.node,
-                    .disk_id = known.disk_id,
-                    .address = Advertised(config_.peer),
-                    .feature_level = kNewestFeatureLevel};
-  if (rollback_guard_ != nullptr) self.generations_seen = rollback_guard_->seen();
-  return self;
 }
 
 std::set<NodeId> NodeServices::NodesWithEmptyDisks() const {
@@ -308,6 +282,8 @@ Status NodeServices::CheckRollback(const PeerIdentity& peer) {
 }
 
 void NodeServices::OnPeerStatus(const NodeStatus& status) {
+  // Kafka's Metadata names only live leaders, so a node that starts must not wait for its round.
+  if (std::ranges::count(broker_->LiveNodes(), status.from) == 0) broker_->SetNodes(LookAtNodes());
   broker_->handovers().OnStatus(status);
   if (rollback_guard_ == nullptr || !rollback_guard_->Learn(status.from, status.generation)) return;
   network_->SetIdentity(IdentityForPeers());
@@ -478,6 +454,7 @@ void NodeServices::OnCurrent() {
   if (on_current_metadata_) on_current_metadata_(*metadata_.Get());
   upkeep_->remover.Start();
   backup_->Start();
+  second_cluster_->Start();
   if (on_current_) on_current_();
 }
 

@@ -25,6 +25,7 @@
 #include "server/node/drain/drain.h"
 #include "server/node/identity/rollback_guard.h"
 #include "server/node/identity/saved_identity.h"
+#include "server/node/identity/second_cluster_guard.h"
 #include "server/node/peers/clock_watch.h"
 #include "server/node/peers/peer_directory.h"
 #include "server/node/peers/peer_dispatcher.h"
@@ -51,9 +52,10 @@ class NodeServices final : public ReplicasObserver,
   struct Surroundings {  // all outlive the services
     storage::LogStore& store;
     PeerNetwork& network;
-    std::vector<Executor*> shards;                 // group g lives on shards[g % size]
-    PartitionOptions base;                         // see ReplicaManager::Context
-    std::optional<size_t> coordinator_bytes = {};  // likewise
+    std::vector<Executor*> shards;                      // group g lives on shards[g % size]
+    PartitionOptions base;                              // see ReplicaManager::Context
+    std::optional<size_t> coordinator_bytes = {};       // likewise
+    size_t backlog_bytes = NodeLimits().backlog_bytes;  // likewise
     /// About once a second, on the controller's executor; may be empty.
     std::function<void()> on_status_round;
     /// Once, on the controller's executor, when this node has registered and knows all that the
@@ -71,6 +73,7 @@ class NodeServices final : public ReplicasObserver,
     int64_t preferred_live_us = Reconciler::Options().preferred_live_us;
     storage::ObjectStore* objects = nullptr;        // null: the node has no bucket
     const bucket::Tuning* bucket_tuning = nullptr;  // null: the default
+    SavedNote claim_note = {};                      // see SecondClusterGuard
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
@@ -91,6 +94,8 @@ class NodeServices final : public ReplicasObserver,
   /// The options in force: this node's own, and from on_current on the cluster's over them. Any
   /// thread.
   std::shared_ptr<const RunningConfig> running_config() const { return running_config_.load(); }
+  /// kUnavailable while the node refuses all clients; see SecondClusterGuard. Any thread.
+  Status CheckServing() const { return second_cluster_->CheckServing(); }
   LocalBroker& broker() { return *broker_; }
   ReplicaManager& replicas() { return *replicas_; }
   const PartitionLeaders& leaders() const { return leaders_; }
@@ -102,6 +107,10 @@ class NodeServices final : public ReplicasObserver,
     return closed_ ? nullptr : controller_services_.get();
   }
   Executor& controller_shard() { return replicas_->controller_host().shard(); }
+  /// A small echo to a peer has ended. Any thread.
+  void OnEcho(const LinkWatch::Echo& echo) {
+    controller_shard().Post([this, echo] { publisher_->links().OnEcho(echo); });
+  }
 
   // ---- on the controller's executor ----
   /// Dials the seed nodes and begins to look for the cluster; what it finds it goes on with.
@@ -131,6 +140,7 @@ class NodeServices final : public ReplicasObserver,
   Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                               int32_t replication_factor) const override;
   TrashPolicy CurrentTrashPolicy() const override;
+  size_t ShardCount() const override { return replicas_->hosts().size(); }
   int64_t FinalizeUpgradeAfterUs() const override;
   void OnRefused(const Error& error) override { Fatal(error); }
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
@@ -142,6 +152,8 @@ class NodeServices final : public ReplicasObserver,
   void FollowMetadata(const ClusterMetadata& metadata);
   void FollowClusterConfig();
   void AssembleBackup(Workers* workers);
+  void AssembleSecondClusterGuard(const SavedNote& note);
+  void OnClaim(const PeerIdentity& caller);
   void FindCluster();
   void StartController(const NodeIdentity& identity);
   void OnStatusRound();
@@ -182,7 +194,7 @@ class NodeServices final : public ReplicasObserver,
 
   // In the order of construction; each outlives what stands below it.
   MetadataCache metadata_;
-  PartitionLeaders leaders_;
+  PartitionLeaders leaders_{[this] { return controller_shard().NowUs(); }};
   ClusterClock date_;
   PeerLevels peer_levels_;
   PeerDispatcher dispatcher_;
@@ -190,6 +202,7 @@ class NodeServices final : public ReplicasObserver,
   std::unique_ptr<ReplicaManager> replicas_;
   std::unique_ptr<LocalBroker> broker_;
   std::unique_ptr<LocalBackup> backup_;
+  std::unique_ptr<SecondClusterGuard> second_cluster_;
   std::unique_ptr<StatusPublisher> publisher_;
   std::unique_ptr<server::Drain> drain_;                     // owned by the controller's executor
   std::unique_ptr<Upkeep> upkeep_;                           // owned by the controller's executor

@@ -10,11 +10,17 @@
 
 namespace jangada::server {
 
-size_t ShardCount(const Config& config, const Allowance& allowance);
-/// One for each shard. But on two cores the default shards share a thread, and with it each message
-/// to a peer: the log writer and gRPC need the other core anyway. They stay two, because limits
-/// count by shard, and nodes batch their heartbeats only if they have the same number.
-size_t ShardThreadCount(const Config& config, const Allowance& allowance);
+struct ShardCounts {
+  size_t shards = 1;
+  size_t threads = 1;
+};
+/// `feature_level` is the one that the data directory records; 0 in a new one.
+ShardCounts CountShards(const Config& config, const Allowance& allowance, uint32_t feature_level);
+
+/// Each worker may hold an expanded batch, so the memory bounds their number too.
+size_t WorkerCount(const Allowance& allowance);
+/// How many bytes may wait for the disk.
+size_t BacklogBytes(const Allowance& allowance);
 
 /// A cache of the default size follows the memory; one that the operator has sized does not.
 Config FitCache(Config config, const Allowance& allowance);

@@ -148,13 +148,17 @@ void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   out->set_date_ms(condition.date_ms);
   out->set_disk_stalled_ms(condition.disk_stalled_ms);
   out->set_has_bucket(condition.has_bucket);
+  if (condition.link_stalls) out->set_link_stalls(*condition.link_stalls);
+  out->set_bad_link(condition.bad_link);
   if (status.generation.lineage.IsZero()) return;
   EncodeGeneration(status.generation, out->mutable_generation());
 }
 
 void EncodeHeartbeatBatch(const HeartbeatBatch& heartbeats, v1::PeerHeartbeatBatch* out) {
-  out->set_shard(heartbeats.shard);
-  out->set_shards(heartbeats.shards);
+  out->set_shard(heartbeats.lane);
+  out->set_shards(heartbeats.lanes);
+  if (heartbeats.sender_shards != heartbeats.lanes)
+    out->set_sender_shards(heartbeats.sender_shards);
   out->set_round(heartbeats.round);
   out->set_whole(heartbeats.whole);
   out->set_heard_round(heartbeats.heard_round);
@@ -344,7 +348,9 @@ std::optional<NodeStatus> DecodeStatus(NodeId from, const v1::PeerStatus& status
                    .date_ms = std::max<int64_t>(0, status.date_ms()),
                    .disk_stalled_ms = std::max<int64_t>(0, status.disk_stalled_ms()),
                    .commit = status.commit(),
-                   .has_bucket = status.has_bucket()};
+                   .has_bucket = status.has_bucket(),
+                   .bad_link = status.bad_link()};
+  if (status.has_link_stalls()) out.condition.link_stalls = status.link_stalls();
   out.generation = DecodeGeneration(status.generation());
   for (const uint64_t group : status.refilling()) {
     out.condition.repairing.push_back(GroupId(group));
@@ -370,8 +376,10 @@ std::optional<HeartbeatBatch> DecodeHeartbeatBatch(const v1::PeerHeartbeatBatch&
       heartbeats.followed_commit_size() != followed) {
     return std::nullopt;
   }
-  HeartbeatBatch out{.shard = heartbeats.shard(),
-                     .shards = heartbeats.shards(),
+  HeartbeatBatch out{.lane = heartbeats.shard(),
+                     .lanes = heartbeats.shards(),
+                     .sender_shards = heartbeats.sender_shards() != 0 ? heartbeats.sender_shards()
+                                                                      : heartbeats.shards(),
                      .round = heartbeats.round(),
                      .whole = heartbeats.whole(),
                      .heard_round = heartbeats.heard_round(),

@@ -1,6 +1,7 @@
 #include "server/replication/batched_heartbeats.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 namespace jangada::server {
@@ -17,6 +18,12 @@ int64_t GraceUs(size_t groups) {
                              kLongestUs);
 }
 
+/// The bound keeps the least common multiple of two nodes' shards within 32 bits.
+bool HasValidLane(const HeartbeatBatch& heartbeats) {
+  return heartbeats.lane < heartbeats.lanes && heartbeats.sender_shards > 0 &&
+         heartbeats.sender_shards <= UINT16_MAX;
+}
+
 }  // namespace
 
 BatchedHeartbeats::BatchedHeartbeats(const Options& options, Executor& executor,
@@ -27,6 +34,40 @@ BatchedHeartbeats::BatchedHeartbeats(const Options& options, Executor& executor,
       clock_(executor, options.interval_us) {}
 
 BatchedHeartbeats::~BatchedHeartbeats() { executor_.Cancel(timer_); }
+
+// ---- lanes ----
+
+/// Until a peer is heard, it is assumed to have as many shards as this node.
+BatchedHeartbeats::Peer& BatchedHeartbeats::PeerOf(NodeId node) {
+  const auto [entry, is_new] = peers_.try_emplace(node);
+  if (is_new) entry->second.lane_count = options_.shards;
+  return entry->second;
+}
+
+BatchedHeartbeats::Lane& BatchedHeartbeats::LaneOf(NodeId node, GroupId group) {
+  Peer& peer = PeerOf(node);
+  return peer.lanes[static_cast<uint32_t>(group.value() % peer.lane_count)];
+}
+
+const BatchedHeartbeats::Lane* BatchedHeartbeats::FindLane(NodeId node, GroupId group) const {
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return nullptr;
+  const Peer& peer = found->second;
+  const auto lane = peer.lanes.find(static_cast<uint32_t>(group.value() % peer.lane_count));
+  return lane == peer.lanes.end() ? nullptr : &lane->second;
+}
+
+/// Forgets all that was said in either direction, as if this node had just started.
+void BatchedHeartbeats::ChangeLaneCount(NodeId node, uint32_t lane_count) {
+  const std::vector<GroupId> concerned = GroupsWith(node);
+  for (const GroupId group : concerned) {
+    if (HeartbeatMember* member = Find(group)) member->HearHeartbeats();
+    NoteChange(group);
+  }
+  PeerOf(node) = {.lane_count = lane_count, .lanes = {}};
+  ++heard_;
+  Wake(concerned);
+}
 
 // ---- what this shard's replicas say ----
 
@@ -55,29 +96,29 @@ void BatchedHeartbeats::TakeHeartbeatState(GroupId group) {
   if (member.replica == nullptr) members_.erase(found);
   for (const NodeId node : before) {
     if (std::find(now.peers.begin(), now.peers.end(), node) == now.peers.end()) {
-      SetLines(&peers_[node], group, 0, {});
+      SetLines(&LaneOf(node, group), group, 0, {});
     }
   }
   for (const NodeId node : now.peers) {
     const bool leads = now.kind == HeartbeatState::Kind::kLeads;
-    SetLines(&peers_[node], group, leads ? now.term : 0,
+    SetLines(&LaneOf(node, group), group, leads ? now.term : 0,
              leads ? Standing{} : Standing{now.term, now.commit});
   }
 }
 
-void BatchedHeartbeats::SetLines(Peer* peer, GroupId group, raft::Term led,
+void BatchedHeartbeats::SetLines(Lane* lane, GroupId group, raft::Term led,
                                  const Standing& followed) {
-  if (const auto line = peer->led.find(group); line != peer->led.end() || led != 0) {
-    if (line == peer->led.end() || line->second.term != led) {
-      peer->led[group] = {led, 0};
-      peer->news_led.insert(group);
+  if (const auto line = lane->led.find(group); line != lane->led.end() || led != 0) {
+    if (line == lane->led.end() || line->second.term != led) {
+      lane->led[group] = {led, 0};
+      lane->news_led.insert(group);
     }
   }
-  if (const auto line = peer->followed.find(group);
-      line != peer->followed.end() || followed.term != 0) {
-    if (line == peer->followed.end() || line->second != followed) {
-      peer->followed[group] = followed;
-      peer->news_followed.insert(group);
+  if (const auto line = lane->followed.find(group);
+      line != lane->followed.end() || followed.term != 0) {
+    if (line == lane->followed.end() || line->second != followed) {
+      lane->followed[group] = followed;
+      lane->news_followed.insert(group);
     }
   }
 }
@@ -98,42 +139,45 @@ void BatchedHeartbeats::Arm() {
 void BatchedHeartbeats::Round() {
   for (const GroupId group : std::exchange(changed_, {})) TakeHeartbeatState(group);
   for (auto& [node, peer] : peers_) {
-    NoteSilence(node, &peer);
-    Tell(node, &peer);
+    for (auto& [number, lane] : peer.lanes) {
+      NoteSilence(node, &lane);
+      Tell(node, number, &lane);
+    }
   }
 }
 
-void BatchedHeartbeats::Tell(NodeId node, Peer* peer) {
-  if (peer->led.empty() && peer->followed.empty()) return;
+void BatchedHeartbeats::Tell(NodeId node, uint32_t number, Lane* lane) {
+  if (lane->led.empty() && lane->followed.empty()) return;
   // Rounds begin at the clock, so that those of a process that was started anew are others.
-  if (peer->round == 0) peer->round = static_cast<uint64_t>(executor_.NowUs());
-  HeartbeatBatch heartbeats{.shard = options_.shard,
-                            .shards = options_.shards,
-                            .round = ++peer->round,
-                            .whole = std::exchange(peer->whole_due, false),
-                            .heard_round = peer->its_round,
+  if (lane->round == 0) lane->round = static_cast<uint64_t>(executor_.NowUs());
+  HeartbeatBatch heartbeats{.lane = number,
+                            .lanes = PeerOf(node).lane_count,
+                            .sender_shards = options_.shards,
+                            .round = ++lane->round,
+                            .whole = std::exchange(lane->whole_due, false),
+                            .heard_round = lane->its_round,
                             .led = {},
                             .followed = {}};
-  for (const GroupId group : peer->news_led) peer->led.at(group).since_round = heartbeats.round;
+  for (const GroupId group : lane->news_led) lane->led.at(group).since_round = heartbeats.round;
   if (heartbeats.whole) {
-    for (const auto& [group, line] : peer->led) heartbeats.led.push_back({group, line.term});
-    for (const auto& [group, line] : peer->followed) {
+    for (const auto& [group, line] : lane->led) heartbeats.led.push_back({group, line.term});
+    for (const auto& [group, line] : lane->followed) {
       heartbeats.followed.push_back({group, line.term, line.commit});
     }
   } else {
-    for (const GroupId group : peer->news_led) {
-      heartbeats.led.push_back({group, peer->led.at(group).term});
+    for (const GroupId group : lane->news_led) {
+      heartbeats.led.push_back({group, lane->led.at(group).term});
     }
-    for (const GroupId group : peer->news_followed) {
-      const Standing& line = peer->followed.at(group);
+    for (const GroupId group : lane->news_followed) {
+      const Standing& line = lane->followed.at(group);
       heartbeats.followed.push_back({group, line.term, line.commit});
     }
   }
-  for (const GroupId group : std::exchange(peer->news_led, {})) {
-    if (peer->led.at(group).term == 0) peer->led.erase(group);
+  for (const GroupId group : std::exchange(lane->news_led, {})) {
+    if (lane->led.at(group).term == 0) lane->led.erase(group);
   }
-  for (const GroupId group : std::exchange(peer->news_followed, {})) {
-    if (peer->followed.at(group).term == 0) peer->followed.erase(group);
+  for (const GroupId group : std::exchange(lane->news_followed, {})) {
+    if (lane->followed.at(group).term == 0) lane->followed.erase(group);
   }
   transport_.SendHeartbeatBatch(node, std::move(heartbeats));
 }
@@ -141,75 +185,80 @@ void BatchedHeartbeats::Tell(NodeId node, Peer* peer) {
 // ---- in ----
 
 void BatchedHeartbeats::OnHeartbeatBatch(NodeId from, const HeartbeatBatch& heartbeats) {
-  if (heartbeats.shard != options_.shard || heartbeats.shards != options_.shards ||
-      from == options_.self) {
-    return;
-  }
-  Peer& peer = peers_[from];
-  const bool adds_up = heartbeats.whole || heartbeats.round == peer.its_round + 1;
+  if (from == options_.self || !HasValidLane(heartbeats)) return;
+  Peer& peer = PeerOf(from);
+  const uint32_t lane_count = std::lcm(options_.shards, heartbeats.sender_shards);
+  if (lane_count != peer.lane_count) ChangeLaneCount(from, lane_count);
+  // The peer learns this node's number of shards from the next batch.
+  if (heartbeats.lanes != lane_count || heartbeats.lane % options_.shards != options_.shard) return;
+  Lane& lane = peer.lanes[heartbeats.lane];
+  const bool adds_up = heartbeats.whole || heartbeats.round == lane.its_round + 1;
   // Whom it concerns takes in what held until now, before something else does.
   const std::vector<GroupId> concerned =
-      adds_up && !heartbeats.whole ? GroupsIn(heartbeats) : GroupsWith(from);
+      adds_up && !heartbeats.whole ? GroupsIn(heartbeats) : GroupsWith(from, &lane);
   for (const GroupId group : concerned) {
-    if (!peer.its_led.contains(group) && !peer.its_followed.contains(group)) continue;
+    if (!lane.its_led.contains(group) && !lane.its_followed.contains(group)) continue;
     if (HeartbeatMember* member = Find(group)) member->HearHeartbeats();
   }
   // Not before: the answer of a peer that returns would vouch for all that it said before it left.
-  NoteAnswer(&peer, heartbeats.heard_round);
+  NoteAnswer(&lane, heartbeats.heard_round);
   ++heard_;
   if (!adds_up || heartbeats.whole) {
-    peer.its_led.clear();
-    peer.its_followed.clear();
+    lane.its_led.clear();
+    lane.its_followed.clear();
   }
   if (adds_up) {
-    peer.its_round = heartbeats.round;
-    peer.heard_at_us = clock_.NowUs();
-    TakeLines(heartbeats, &peer);
+    lane.its_round = heartbeats.round;
+    lane.heard_at_us = clock_.NowUs();
+    TakeLines(heartbeats, &lane);
   } else {
     // A part of what it said is missing, so that nothing that it says means anything now.
-    peer.its_round = 0;
+    lane.its_round = 0;
   }
   Wake(concerned);
 }
 
-void BatchedHeartbeats::TakeLines(const HeartbeatBatch& heartbeats, Peer* peer) {
+void BatchedHeartbeats::TakeLines(const HeartbeatBatch& heartbeats, Lane* lane) {
   for (const HeartbeatBatch::Led& line : heartbeats.led) {
     if (line.term == 0) {
-      peer->its_led.erase(line.group);
+      lane->its_led.erase(line.group);
     } else {
-      peer->its_led[line.group] = line.term;
+      lane->its_led[line.group] = line.term;
     }
   }
   for (const HeartbeatBatch::Followed& line : heartbeats.followed) {
     if (line.term == 0) {
-      peer->its_followed.erase(line.group);
+      lane->its_followed.erase(line.group);
     } else {
-      peer->its_followed[line.group] = {line.term, line.commit};
+      lane->its_followed[line.group] = {line.term, line.commit};
     }
   }
 }
 
-void BatchedHeartbeats::NoteAnswer(Peer* peer, uint64_t heard_round) {
+void BatchedHeartbeats::NoteAnswer(Lane* lane, uint64_t heard_round) {
   if (heard_round == 0) {
-    peer->whole_due = true;
-  } else if (heard_round > peer->hears && heard_round <= peer->round) {
-    peer->hears = heard_round;
-    peer->answered_at_us = clock_.NowUs();
+    lane->whole_due = true;
+  } else if (heard_round > lane->hears && heard_round <= lane->round) {
+    lane->hears = heard_round;
+    lane->answered_at_us = clock_.NowUs();
   }
 }
 
 /// A replica rests only on a sign that is fresh, so each end of freshness is told once.
-void BatchedHeartbeats::NoteSilence(NodeId node, Peer* peer) {
-  const bool heard = std::exchange(peer->heard_fresh, Sign(peer->heard_at_us).fresh);
-  const bool answered = std::exchange(peer->answer_fresh, Sign(peer->answered_at_us).fresh);
-  if ((heard && !peer->heard_fresh) || (answered && !peer->answer_fresh)) Wake(GroupsWith(node));
+void BatchedHeartbeats::NoteSilence(NodeId node, Lane* lane) {
+  const bool heard = std::exchange(lane->heard_fresh, Sign(lane->heard_at_us).fresh);
+  const bool answered = std::exchange(lane->answer_fresh, Sign(lane->answered_at_us).fresh);
+  if ((heard && !lane->heard_fresh) || (answered && !lane->answer_fresh)) {
+    Wake(GroupsWith(node, lane));
+  }
 }
 
-std::vector<GroupId> BatchedHeartbeats::GroupsWith(NodeId node) const {
+std::vector<GroupId> BatchedHeartbeats::GroupsWith(NodeId node, const Lane* lane) const {
   std::vector<GroupId> groups;
   for (const auto& [group, member] : members_) {
     const std::vector<NodeId>& peers = member.peers;
-    if (std::find(peers.begin(), peers.end(), node) != peers.end()) groups.push_back(group);
+    if (std::find(peers.begin(), peers.end(), node) == peers.end()) continue;
+    if (lane == nullptr || FindLane(node, group) == lane) groups.push_back(group);
   }
   return groups;
 }
@@ -242,27 +291,27 @@ HeartbeatSign BatchedHeartbeats::Sign(int64_t at_us) const {
 
 std::optional<HeartbeatSign> BatchedHeartbeats::FromLeader(GroupId group, NodeId leader,
                                                            raft::Term term) const {
-  const auto peer = peers_.find(leader);
-  if (peer == peers_.end()) return std::nullopt;
-  const auto line = peer->second.its_led.find(group);
-  if (line == peer->second.its_led.end() || line->second != term) return std::nullopt;
-  return Sign(peer->second.heard_at_us);
+  const Lane* lane = FindLane(leader, group);
+  if (lane == nullptr) return std::nullopt;
+  const auto line = lane->its_led.find(group);
+  if (line == lane->its_led.end() || line->second != term) return std::nullopt;
+  return Sign(lane->heard_at_us);
 }
 
 std::optional<HeartbeatSign> BatchedHeartbeats::FromFollower(GroupId group, NodeId node,
                                                              raft::Term term,
                                                              raft::Index commit) const {
-  const auto found = peers_.find(node);
-  if (found == peers_.end()) return std::nullopt;
-  const Peer& peer = found->second;
-  const auto told = peer.led.find(group);
-  if (told == peer.led.end() || told->second.term != term) return std::nullopt;
-  if (told->second.since_round == 0 || told->second.since_round > peer.hears) return std::nullopt;
-  const auto line = peer.its_followed.find(group);
-  if (line == peer.its_followed.end() || line->second != Standing{term, commit}) {
+  const Lane* found = FindLane(node, group);
+  if (found == nullptr) return std::nullopt;
+  const Lane& lane = *found;
+  const auto told = lane.led.find(group);
+  if (told == lane.led.end() || told->second.term != term) return std::nullopt;
+  if (told->second.since_round == 0 || told->second.since_round > lane.hears) return std::nullopt;
+  const auto line = lane.its_followed.find(group);
+  if (line == lane.its_followed.end() || line->second != Standing{term, commit}) {
     return std::nullopt;
   }
-  return Sign(peer.answered_at_us);
+  return Sign(lane.answered_at_us);
 }
 
 }  // namespace jangada::server

@@ -15,6 +15,10 @@
 // So a group in which nothing happens costs nothing: its replicas arm no timer while the batched
 // heartbeats speak for them, and are woken when one falls silent.
 //
+// Two nodes may have different numbers of shards. Their groups are divided into lanes, as many as
+// the least common multiple of both numbers, so that each lane connects one shard here with one
+// shard there. Each lane has its own messages and lists. With equal numbers, a shard is one lane.
+//
 // Owned by its shard.
 #pragma once
 
@@ -110,7 +114,7 @@ class BatchedHeartbeats {
     raft::Index commit = 0;
     friend bool operator==(const Standing&, const Standing&) = default;
   };
-  struct Peer {
+  struct Lane {
     // What we say. P1. A line that is in no news_ was told. P2. A line of term 0 is news, and goes
     // once it is told.
     uint64_t round = 0;  // of the last batched heartbeat to it
@@ -130,19 +134,28 @@ class BatchedHeartbeats {
     bool heard_fresh = false;    // both as the last round saw them: it wakes members when one ends
     bool answer_fresh = false;
   };
+  struct Peer {
+    uint32_t lane_count = 1;
+    std::map<uint32_t, Lane> lanes;  // those of this shard that were used
+  };
   struct Member {
     HeartbeatMember* replica = nullptr;  // null: it left, and its peers are not told yet
     std::vector<NodeId> peers;           // that its last stance concerned
   };
 
+  Peer& PeerOf(NodeId node);
+  Lane& LaneOf(NodeId node, GroupId group);
+  const Lane* FindLane(NodeId node, GroupId group) const;
+  void ChangeLaneCount(NodeId node, uint32_t lane_count);
   void Arm();
   void Round();
-  void SetLines(Peer* peer, GroupId group, raft::Term led, const Standing& followed);
-  void Tell(NodeId node, Peer* peer);
-  void NoteAnswer(Peer* peer, uint64_t heard_round);
-  static void TakeLines(const HeartbeatBatch& heartbeats, Peer* peer);
-  void NoteSilence(NodeId node, Peer* peer);
-  std::vector<GroupId> GroupsWith(NodeId node) const;
+  void SetLines(Lane* lane, GroupId group, raft::Term led, const Standing& followed);
+  void Tell(NodeId node, uint32_t number, Lane* lane);
+  void NoteAnswer(Lane* lane, uint64_t heard_round);
+  static void TakeLines(const HeartbeatBatch& heartbeats, Lane* lane);
+  void NoteSilence(NodeId node, Lane* lane);
+  /// Of one lane, or of all.
+  std::vector<GroupId> GroupsWith(NodeId node, const Lane* lane = nullptr) const;
   static std::vector<GroupId> GroupsIn(const HeartbeatBatch& heartbeats);
   HeartbeatMember* Find(GroupId group) const;
   void Wake(const std::vector<GroupId>& groups);

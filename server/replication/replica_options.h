@@ -44,7 +44,7 @@ struct ReplicaContext {
   storage::LogStore& store;
   storage::EntryCache& cache;  // the shard's own
   Transport& transport;
-  WriteBacklog& backlog;  // the shard's
+  WriteBacklog& backlog;  // the node's
   BatchedHeartbeats* batched_heartbeats =
       nullptr;  // the shard's; without them every group sends its own heartbeats
   const ClusterClock* date = nullptr;  // the node's; without it the shard's own clock is believed

@@ -23,10 +23,10 @@ namespace jangada::server {
 /// Grows with each incompatible change of proto/jangada/v1/peer.proto.
 inline constexpr uint32_t kPeerProtocolVersion = 1;
 
-/// What one shard of a node says to the same shard of another, once a heartbeat interval, for all
-/// groups that both hold: "I lead these, I follow you in those, and I hear you". It stands in for a
-/// heartbeat and an answer of every one of them (server/replication/batched_heartbeats.h). Both
-/// lists are told once, and then only what changed in them.
+/// What a node says to another, once a heartbeat interval, for all groups of one lane that both
+/// hold: "I lead these, I follow you in those, and I hear you". It stands in for a heartbeat and an
+/// answer of every one of them (server/replication/batched_heartbeats.h). Both lists are told once,
+/// and then only what changed in them.
 struct HeartbeatBatch {
   struct Led {
     GroupId group;
@@ -40,9 +40,9 @@ struct HeartbeatBatch {
     friend bool operator==(const Followed&, const Followed&) = default;
   };
 
-  uint32_t shard = 0;
-  uint32_t shards =
-      1;               // of the sender. Two nodes that share their groups out differently send none
+  uint32_t lane = 0;  // it speaks for the groups whose number modulo `lanes` is this
+  uint32_t lanes = 1;
+  uint32_t sender_shards = 1;
   uint64_t round = 0;  // the sender's for this receiver; grows by one each time
   bool whole = false;  // the lists are complete; otherwise changes since `round` - 1
   /// The receiver's newest round up to which the sender has all of its lists; 0: it does not, and
@@ -62,6 +62,8 @@ struct PeerIdentity {
   Endpoint address;            // where the others reach it; port 0: it does not say
   uint32_t feature_level = 1;  // the newest that its program knows
   std::map<NodeId, FolderGeneration> generations_seen = {};  // the newest that others told it
+  /// Of its cluster's members. Set only in a node's own identity: a hello carries the receiver's.
+  std::map<NodeId, Endpoint> registered_addresses = {};
 };
 
 /// Where each node may listen, the likeliest address first.
@@ -140,6 +142,9 @@ class PeerSink {
   virtual void OnPeerConnected(NodeId peer) = 0;
   /// A peer that connected to this node was let in: what it says of itself is news, perhaps.
   virtual void OnPeerAdmitted(const PeerIdentity& peer) {}
+  /// A node of another cluster dialed this one under its id, and was refused. With TLS it has shown
+  /// a node's certificate. `registered_address`: as in PeerHello.
+  virtual void OnForeignCaller(const PeerIdentity& caller, const std::string& registered_address) {}
   /// `peer` refused our connection, and why (another cluster, a wiped disk, another version). Tried
   /// again about every second; called when the reason changes.
   virtual void OnPeerRefused(NodeId peer, const Error& reason) {}

@@ -4,6 +4,7 @@
 // what gathers behind it leaves as one. On the group's shard.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -15,9 +16,9 @@
 
 namespace jangada::server {
 
-/// What all queues of a shard hold, in bytes of entries. Of thousands of followers that catch up at
+/// What all queues of a node hold, in bytes of entries. Of thousands of followers that catch up at
 /// once, each is sent megabytes before the first are written: beyond a limit they must take no
-/// more.
+/// more. Any thread.
 class WriteBacklog {
  public:
   explicit WriteBacklog(size_t limit) : limit_(limit) {}
@@ -29,7 +30,7 @@ class WriteBacklog {
 
  private:
   const size_t limit_;
-  size_t bytes_ = 0;
+  std::atomic<size_t> bytes_ = 0;
 };
 
 class WriteQueue {

@@ -13,7 +13,7 @@ from tests.fixture.local_cluster import wait_until
 from tests.fixture.s3_stand_in import StandIn
 
 PREFIX = "logs"
-SMALL = ("shards=1", "groups.partitions=1", "transactions.partitions=1", "trash.min_free_bytes=0",
+SMALL = ("groups.partitions=1", "transactions.partitions=1", "trash.min_free_bytes=0",
          "object_storage.interval_ms=100")
 QUICK_CHUNKS = ("object_storage.chunk_age_ms=200", "object_storage.chunk_bytes=16384")
 

@@ -15,6 +15,10 @@ target_link_libraries(slow_link PRIVATE jangada_options Threads::Threads)
 add_library(slow_sync SHARED EXCLUDE_FROM_ALL slow_sync.cc)
 set_target_properties(slow_sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 target_link_libraries(slow_sync PRIVATE jangada_options)
+# For scripts/measure.sh cores.
+add_library(pretended_machine SHARED EXCLUDE_FROM_ALL pretended_machine.cc)
+set_target_properties(pretended_machine PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+target_link_libraries(pretended_machine PRIVATE jangada_options)
 
 # The Python benchmarks are run by scripts/measure.sh and scripts/bench.sh; these test their reports.
 jangada_python_test(against_kafka_test)

@@ -13,7 +13,7 @@ import threading
 import time
 
 from tests.fixture import fake_clock, local_cluster
-from tests.fixture.local_cluster import BIN, ROOT  # ROOT for chaos.py
+from tests.fixture.local_cluster import BIN, MIXED_SHARDS, ROOT  # ROOT for chaos.py
 from tests.chaos import bucket, compact_check
 from tests.chaos.disk import Disk
 from tests.chaos.network import BUCKET_ADDRESS, CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
@@ -265,8 +265,7 @@ class Lab:
         node = self.nodes[number]
         settings = [f"cluster.join={'false' if number in node.founders else 'true'}", "storage.checkpoint_bytes=1048576",
                     "allow_anonymous=true", *self.settings]
-        if number % 2:  # on two cores the shards of the others share a thread
-            settings.insert(0, f"shards={len(os.sched_getaffinity(0))}")
+        node.shards = MIXED_SHARDS
         environment = dict(os.environ)
         if "clock" in self.faults:
             environment.update(fake_clock.environment(node.clock))

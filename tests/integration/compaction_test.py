@@ -34,7 +34,7 @@ def last_of_each(written: list[Update]) -> list[tuple[int, str, str | None]]:
 class CompactionTest(ClusterCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(new_cluster(3, "shards=1", "transactions.partitions=1"))
+        cls.cluster = cls.enterClassContext(new_cluster(3, "transactions.partitions=1"))
 
     def create(self, topic: str, *settings: str) -> None:
         """Node 1 leads it. No pass is due before somebody asks for one."""

@@ -152,7 +152,7 @@ TEST_F(QueueWorkerTest, ARecordThatExpandsBeyondAnyRequestArrivesWithItsKeyAndHe
 
 // Only node 3 has the records, so their locks outlast the nodes through which the worker goes.
 TEST_F(QueueWorkerTest, ItOutlastsALateStartAHungNodeAndAKilledOneAndKeepsItsRecords) {
-  TestCluster cluster(3, {"shards=1", "groups.partitions=1"});
+  TestCluster cluster(3, {"groups.partitions=1"});
   client_ = ClientOf(cluster);
   const auto worker = Hire({.max_in_flight = 2});
   EXPECT_FALSE(worker->Next(0)->has_value());

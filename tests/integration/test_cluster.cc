@@ -101,6 +101,7 @@ void TestCluster::Start(int node, const std::vector<std::string>& more_settings)
       "peer.listen=" + local(ports.peer), "kafka.listen=" + local(ports.kafka),
       "http.listen=" + local(ports.http), "trash.min_free_bytes=0",
   };
+  if (node != 3) settings.push_back("shards=" + std::to_string(node + 1));  // the nodes differ
   if (node > seed_nodes_) settings.push_back("cluster.join=true");
   settings.insert(settings.end(), settings_.begin(), settings_.end());
   settings.insert(settings.end(), more_settings.begin(), more_settings.end());

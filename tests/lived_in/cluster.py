@@ -27,7 +27,7 @@ from tests.lived_in.members import SESSION_SECONDS
 from tests.lived_in.producers import PRODUCERS, Producer
 from tests.lived_in.readers import read_with_kafka, read_with_python
 
-SETTINGS = ("groups.partitions=3", "transactions.partitions=3", "shards=2",
+SETTINGS = ("groups.partitions=3", "transactions.partitions=3",
             f"groups.consumer_session_timeout_ms={1000 * SESSION_SECONDS}",
             "trash.min_free_bytes=0")  # the trash must not depend on how full this machine's disk is
 PREFIX = "shop."  # the application may use the topics, groups and transactional ids that begin so

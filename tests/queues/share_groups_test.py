@@ -17,7 +17,7 @@ LETTERS = "errors.deadletterqueue.topic.name"
 class ShareGroupsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        settings = ["shards=1", "groups.partitions=1", "transactions.partitions=1"]
+        settings = ["groups.partitions=1", "transactions.partitions=1"]
         cls.cluster = cls.enterClassContext(ClosedCluster(settings=settings))
         cls.cluster.run("wait", "--ready", "--timeout", str(PATIENCE), timeout=PATIENCE + 5)
 

@@ -14,7 +14,7 @@ from jangada.v1 import queue_pb2, queue_pb2_grpc
 from tests.fixture.local_cluster import Cluster, wait_until
 
 PATIENCE = 60
-SMALL = ["shards=1", "groups.partitions=1"]
+SMALL = ["groups.partitions=1"]
 BACKOFF = "share.retry.backoff.ms"
 HEARTBEAT = "share.heartbeat.interval.ms"
 TWO_QUICK_DELIVERIES = {"share.delivery.count.limit": 2, BACKOFF: 0}

@@ -32,7 +32,9 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
     // One node lags in its passes, so that the replicas differ for long.
     if (i == 2 && swarm.seed % 2 == 0) options.cleaner.max_bytes_per_second = 24 << 10;
     options.config.node.id = i;
-    options.config.shards = swarm.shards;
+    // In some worlds the nodes differ in their numbers of shards.
+    if (swarm.shards == 3 && swarm.seed % 4 < 2) options.shards = 2 + (i % 3);
+    options.config.shards = options.shards;
     options.config.cluster.join = i > swarm.seed_nodes;
     options.config.peer = {{"node-" + std::to_string(i), 6092}, {}};
     options.config.grpc = {{"node-" + std::to_string(i), 7092}, {}};

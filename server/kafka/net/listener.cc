@@ -60,10 +60,11 @@ struct Listener::Impl {
       : options(options_in) {
     for (Shard* shard : shards) {
       groups.push_back(std::make_unique<SessionGroup>(
-          SessionGroup::Context{.shard = *shard,
-                                .dispatcher = dispatcher,
-                                .options = options,
-                                .max_handshakes = options.max_handshakes / shards.size()},
+          SessionGroup::Context{
+              .shard = *shard,
+              .dispatcher = dispatcher,
+              .options = options,
+              .max_handshakes = std::max<size_t>(1, options.max_handshakes / shards.size())},
           [this](const std::string& address) { Leave(address); }));
     }
   }

@@ -84,12 +84,14 @@ struct Node final : Transport {
 
 class ManyGroupsTest : public testing::Test {
  protected:
-  void Create(ShardReplicas::Options options = {.max_elections = kAtOnce}) {
+  void Create(ShardReplicas::Options options = {.max_elections = kAtOnce},
+              const NodeLimits& limits = {}) {
     auto topic = std::make_shared<TopicInfo>();
     for (size_t i = 1; i <= kGroups; ++i)
       topic->partitions.push_back({.group = GroupId(i), .replicas = kNodes});
     metadata_->PutTopic(topic);
     for (const NodeId id : kNodes) {
+      options.budgets = std::make_shared<NodeBudgets>(limits);
       options.batched_heartbeats.self = id;
       network_[id] =
           nodes_.emplace_back(std::make_unique<Node>(id, time_, network_, options)).get();
@@ -275,7 +277,7 @@ TEST_F(ManyGroupsTest, AShardWithThousandsOfGroupsWaitsLongerForALateBatch) {
 }
 
 TEST_F(ManyGroupsTest, TheReplayBoundHoldsWhenEachGroupHasLittle) {
-  Create({.max_replay_bytes = 1'000, .max_elections = kAtOnce});
+  Create({.max_elections = kAtOnce}, {.replay_bytes = 1'000});
   const ReplicaTotals totals = node(1).shard.stats(false);
   EXPECT_LE(totals.replay_bytes, 1'000u);
   EXPECT_GT(totals.counters.checkpoints_written, kGroups / 2);

@@ -147,6 +147,7 @@ class TestNode final : public ControllerHost {
     return {};
   }
   TrashPolicy CurrentTrashPolicy() const override { return trash; }
+  size_t ShardCount() const override { return 1; }
   int64_t FinalizeUpgradeAfterUs() const override { return finalize_upgrade_after_us_; }
   void OnRefused(const Error& error) override { refused = error; }
 

@@ -55,6 +55,24 @@ std::vector<Candidate> AllOf(const ClusterMetadata& metadata) {
   return Candidates(metadata, fit);
 }
 
+TEST(Placement, EachNodeLeadsOnAllOfItsShards) {
+  for (const int nodes : {2, 3, 4, 5, 6}) {
+    const ClusterMetadata metadata = ClusterOf(nodes, 0);
+    for (const int shards : {2, 3, 4, 6, 8, 12}) {
+      SCOPED_TRACE(testing::Message() << nodes << " nodes, " << shards << " shards");
+      const Assignment placed =
+          PlacePartitions(metadata, AllOf(metadata), 2 * nodes * shards, std::min(nodes, 3))
+              .value();
+      Assignment spread = placed;
+      SpreadLeadersOverShards(shards, &spread);
+      EXPECT_TRUE(std::ranges::is_permutation(spread, placed));
+      std::set<std::pair<NodeId, size_t>> leading;
+      for (size_t i = 0; i < spread.size(); ++i) leading.emplace(spread[i].front(), i % shards);
+      EXPECT_EQ(std::ssize(leading), nodes * shards);
+    }
+  }
+}
+
 TEST(Placement, WithoutRacksReplicasAndLeadersAreLevelInEveryShapeOfCluster) {
   for (int nodes = 1; nodes <= 9; ++nodes) {
     const ClusterMetadata metadata = ClusterOf(nodes, 0);

@@ -1,11 +1,9 @@
 jangada_test(kafka_tests
-  SOURCES access/connection_test.cc access/guards_test.cc heads_test.cc messages_test.cc net/frame_cutter_test.cc
-    net/handshake_slots_test.cc protocol/codec_test.cc protocol/errors_test.cc ../../fuzz/instant_broker.cc
-  LIBS jangada_kafka jangada_record_batch)
-jangada_test_without_tsan(kafka_tests
-  SOURCES dispatcher_test.cc handlers/00_produce_test.cc handlers/01_fetch_test.cc handlers/admin_test.cc
-    handlers/groups_test.cc handlers/nearest_replica_test.cc handlers/newer_versions_test.cc handlers/quotas_test.cc
-    handlers/topics_test.cc handlers/transaction_codes_test.cc handlers/transactions_test.cc net/listener_limits_test.cc
-    net/listener_test.cc
-  LIBS jangada_memory_cluster)
+  SOURCES ../../fuzz/instant_broker.cc access/connection_test.cc access/guards_test.cc dispatcher_test.cc
+    handlers/00_produce_test.cc handlers/01_fetch_test.cc handlers/admin_test.cc handlers/groups_test.cc
+    handlers/nearest_replica_test.cc handlers/newer_versions_test.cc handlers/quotas_test.cc handlers/topics_test.cc
+    handlers/transaction_codes_test.cc handlers/transactions_test.cc heads_test.cc messages_test.cc
+    net/frame_cutter_test.cc net/handshake_slots_test.cc net/listener_limits_test.cc net/listener_test.cc
+    protocol/codec_test.cc protocol/errors_test.cc
+  LIBS jangada_kafka jangada_memory_cluster jangada_record_batch)
 target_compile_definitions(kafka_tests PRIVATE KAFKA_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")

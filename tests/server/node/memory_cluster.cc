@@ -57,6 +57,7 @@ Config ConfigOf(NodeId node) {
   config.grpc.listen.port = Port(7091, node);
   config.http.listen.port = Port(8091, node);
   config.kafka.listen.port = Port(9091, node);
+  config.shards = 2 + ((node.value() - 1) % 3);
   config.raft.heartbeat_ms = 30;
   config.groups.partitions = 1;
   config.groups.initial_rebalance_delay_ms = 0;
@@ -89,7 +90,9 @@ struct MemoryCluster::Machine {
 };
 
 MemoryCluster::MemoryCluster(const Options& options)
-    : network_(std::make_unique<MemoryNetwork>()), disks_(std::make_unique<Shard>("disks")) {
+    : objects_(options.objects),
+      network_(std::make_unique<MemoryNetwork>()),
+      disks_(std::make_unique<Shard>("disks")) {
   disks_->Start();
   Random random(25);
   std::vector<SeedNode> seed_nodes;
@@ -160,8 +163,8 @@ void MemoryCluster::Launch(NodeId node) {
   // However long a test takes, its records of 1970 stay, and so do the leaders that it has chosen.
   surroundings.base.retention_check_us = kNeverUs;
   surroundings.preferred_live_us = kNeverUs;
-  const int64_t shards = std::max<int64_t>(1, machine.config.shards);
-  for (int64_t i = 0; i < shards; ++i) {
+  surroundings.objects = objects_;
+  for (int64_t i = 0; i < machine.config.shards; ++i) {
     process->shards.push_back(std::make_unique<Shard>("n" + std::to_string(node.value()) +
                                                       "-shard-" + std::to_string(i)));
     surroundings.shards.push_back(process->shards.back().get());

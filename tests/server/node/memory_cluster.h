@@ -1,7 +1,7 @@
 // MemoryCluster: real nodes in one process, for tests of what stands in front of a broker: the
-// gRPC services, the Kafka protocol, the client. Each node has its own services, its own thread and
-// a log in memory; MemoryNetwork connects them. A node keeps its log and its identity when it stops
-// or is killed, and starts from them again.
+// gRPC services, the Kafka protocol, the client. Each node has its own services, two to four shard
+// threads and a log in memory; MemoryNetwork connects them. A node keeps its log and its identity
+// when it stops or is killed, and starts from them again.
 //
 // Nodes are started and ended on the test's thread alone, the rest is called on any. Every wait
 // ends: with what it waits for, or with a failed CHECK after kPatience.
@@ -23,7 +23,8 @@ class Shard;
 }
 namespace jangada::storage {
 class MemLogStore;
-}
+class ObjectStore;
+}  // namespace jangada::storage
 namespace jangada::server {
 struct Config;
 class NodeServices;
@@ -50,6 +51,8 @@ class MemoryCluster {
     int64_t election_timeout_ms = kSteadyElectionTimeoutMs;
     /// Changes what a node starts with. Nobody listens at its addresses: they are only told.
     std::function<void(Config&)> configure = [](Config&) {};
+    /// The bucket of all nodes, if they have one. It must stop before any node ends.
+    storage::ObjectStore* objects = nullptr;
   };
 
   /// Starts the nodes, and returns when each of them knows all of them and the controller's leader.
@@ -59,6 +62,7 @@ class MemoryCluster {
 
   /// Of the node's present process. REQUIRES: it runs.
   Broker& broker(NodeId node);
+  NodeServices& services(NodeId node);
   /// What a node knows that runs.
   ClusterMetadataPtr metadata();
 
@@ -104,7 +108,6 @@ class MemoryCluster {
   struct Process;
   struct Machine;
 
-  NodeServices& services(NodeId node);
   void Launch(NodeId node);
   void End(Machine& machine);
   /// Every node that runs knows who runs and who leads the controller.
@@ -114,6 +117,7 @@ class MemoryCluster {
   void Await(const std::string& what, const std::function<bool()>& condition);
   void AwaitMetadata(uint64_t version);
 
+  storage::ObjectStore* const objects_;
   std::unique_ptr<MemoryNetwork> network_;
   std::unique_ptr<Shard> disks_;  // of all nodes; outlives them
   std::map<NodeId, Machine> machines_;

@@ -172,8 +172,8 @@ TEST(OutboxTest, CountsNoLessThanTheWireTakes) {
   for (int i = 0; i < 100; ++i)
     status.leaders.push_back({GroupId(kHuge), NodeId(INT32_MAX), kHuge});
   ExpectRoom({GroupId(), std::move(status)});
-  HeartbeatBatch heartbeats{.shard = 9,
-                            .shards = 9,
+  HeartbeatBatch heartbeats{.lane = 9,
+                            .lanes = 9,
                             .round = kHuge,
                             .whole = true,
                             .heard_round = kHuge,

@@ -209,8 +209,8 @@ TEST(WireTest, HeartbeatListsOfUnequalLengthAreDroppedAndTheRestKept) {
 }
 
 TEST(WireTest, HeartbeatBatchComesThroughAndOneOfUnequalListsDoesNot) {
-  const HeartbeatBatch sent{.shard = 1,
-                            .shards = 2,
+  const HeartbeatBatch sent{.lane = 1,
+                            .lanes = 2,
                             .round = 7,
                             .whole = true,
                             .heard_round = 6,

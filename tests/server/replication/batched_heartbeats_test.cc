@@ -47,7 +47,8 @@ class BatchedHeartbeatsTest : public ::testing::Test {
     End(VirtualWorld& world, NodeId self, uint32_t shards = 1)
         : self(self), executor(world), batched_heartbeats(Options(self, shards), executor, *this) {}
     static BatchedHeartbeats::Options Options(NodeId self, uint32_t shards) {
-      return {.self = self, .shard = 0, .shards = shards, .interval_us = kInterval};
+      const auto shard = static_cast<uint32_t>(kIdleGroup.value() % shards);
+      return {.self = self, .shard = shard, .shards = shards, .interval_us = kInterval};
     }
     void Send(GroupId, raft::Message) override {}
     void SendStatus(NodeId, const server::NodeStatus&) override {}
@@ -212,13 +213,45 @@ TEST_F(BatchedHeartbeatsTest, NodeThatStartsAnewIsHeardAnew) {
   EXPECT_TRUE(FollowerIsHeard());
 }
 
-TEST_F(BatchedHeartbeatsTest, NodeThatSharesItsGroupsOutDifferentlyIsNotListenedTo) {
-  leader.reset();
-  leader = std::make_unique<End>(world, kLeader, 4);
+TEST_F(BatchedHeartbeatsTest, APeerIsHeardWhateverNumberOfShardsItRestartsWith) {
+  follower = std::make_unique<End>(world, kFollower, 4);
+  for (const auto& [shards, lanes] : {std::pair{8U, 8U}, {3U, 12U}, {96U, 96U}, {1U, 4U}}) {
+    leader = std::make_unique<End>(world, kLeader, shards);
+    Connect();
+    Run(5);
+    EXPECT_TRUE(LeaderIsHeard()) << shards;
+    EXPECT_TRUE(FollowerIsHeard()) << shards;
+    follower->sent.clear();
+    Run(10);
+    ASSERT_EQ(follower->sent.size(), 10U);
+    EXPECT_EQ(follower->sent.back().lanes, lanes);
+  }
+}
+
+TEST_F(BatchedHeartbeatsTest, OneShardOfAPeerDoesNotSpeakForAnotherThatHangs) {
+  constexpr GroupId kEvenGroup{8};
+  leader = std::make_unique<End>(world, kLeader, 2);
   Connect();
-  Run(8);
-  EXPECT_FALSE(LeaderIsHeard());
-  EXPECT_FALSE(FollowerIsHeard());
+  BatchedHeartbeats& listener = follower->batched_heartbeats;
+  listener.OnHeartbeatBatch(kLeader, {.lane = 0,
+                                      .lanes = 2,
+                                      .sender_shards = 2,
+                                      .round = 1,
+                                      .whole = true,
+                                      .led = {{kEvenGroup, kTerm}}});
+  EXPECT_TRUE(listener.FromLeader(kEvenGroup, kLeader, kTerm).value().fresh);
+  Run(5);
+  EXPECT_TRUE(LeaderIsHeard());
+  EXPECT_FALSE(listener.FromLeader(kEvenGroup, kLeader, kTerm).value().fresh);
+}
+
+TEST_F(BatchedHeartbeatsTest, ABatchWithAnImpossibleLaneChangesNothing) {
+  Run(3);
+  for (const HeartbeatBatch& broken :
+       {HeartbeatBatch{.lanes = 0}, {.lane = 1}, {.sender_shards = 0}, {.sender_shards = ~0U}}) {
+    follower->batched_heartbeats.OnHeartbeatBatch(kLeader, broken);
+    EXPECT_TRUE(LeaderIsHeard());
+  }
 }
 
 // ---- a group on pulses ----

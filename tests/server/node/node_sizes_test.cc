@@ -1,0 +1,32 @@
+#include "server/node/node_sizes.h"
+
+#include <gtest/gtest.h>
+
+#include "server/cluster/feature_level.h"
+
+namespace jangada::server {
+namespace {
+
+TEST(NodeSizes, TheDefaultShardsAreAPowerOfTwoUpToEight) {
+  for (const auto& [cores, shards] :
+       {std::pair{1U, 1U}, {3U, 2U}, {6U, 4U}, {12U, 8U}, {96U, 8U}}) {
+    for (const uint32_t level : {0U, kNewestFeatureLevel}) {
+      EXPECT_EQ(CountShards({}, {.processors = cores}, level).shards, shards);
+    }
+  }
+}
+
+TEST(NodeSizes, BesideOlderProgramsANodeKeepsAShardForEachCore) {
+  EXPECT_EQ(CountShards({}, {.processors = 12}, kHeartbeatLanesFeatureLevel - 1).shards, 12U);
+}
+
+TEST(NodeSizes, CoresAddNothingThatLittleMemoryCannotHold) {
+  const Allowance small{.processors = 2, .memory_bytes = 1 << 30};
+  const Allowance wide{.processors = 96, .memory_bytes = 1 << 30};
+  EXPECT_EQ(WorkerCount(wide), WorkerCount(small));
+  EXPECT_EQ(BacklogBytes(wide), 128U << 20);
+  EXPECT_GT(WorkerCount({.processors = 96}), WorkerCount(wide));
+}
+
+}  // namespace
+}  // namespace jangada::server
