@@ -81,6 +81,7 @@ class DataFolder {
   static constexpr char kScrubFile[] = "scrub";
   static constexpr char kErasedFile[] = "erased";
   static constexpr char kRunsFile[] = "runs";
+  static constexpr char kClaimFile[] = "claim";
 
   /// Writes each of these files again that is damaged or missing and that this process has read or
   /// written before. Answers how many. It writes into no other folder that has taken this one's

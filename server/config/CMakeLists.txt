@@ -4,5 +4,5 @@ jangada_library(jangada_dynamic_config COLD SOURCES dynamic_config.cc PUBLIC jan
 jangada_library(jangada_log_level COLD SOURCES log_level.cc PUBLIC jangada_base PRIVATE spdlog::spdlog)
 jangada_library(jangada_config COLD
   SOURCES config.cc config_table.cc console_password.cc environment.cc flatten_yaml.cc kafka_names.cc oidc_config.cc option_values.cc
-    object_storage_config.cc security_config.cc
+    object_storage_config.cc security_config.cc security_rows.cc
   PUBLIC jangada_base PRIVATE jangada_oauth jangada_s3_address yaml-cpp)

@@ -34,6 +34,7 @@ struct Config {
     bool join = false;
     bool admit_new_nodes = false;
     bool replace_lost_disks = false;
+    bool allow_second_cluster = false;
     int64_t finalize_upgrade_after_minutes = 24 * 60;
   } cluster;
 
@@ -131,6 +132,7 @@ struct Config {
   struct Storage {
     /// kAuto: 1 GiB or 5 % of the file system, whichever is less.
     int64_t min_free_bytes = kAuto;
+    bool reserve_space = true;
     int64_t checkpoint_bytes = 64 << 20;
     int64_t cache_bytes = 64 << 20;
     /// kAuto: 1/32 of the node's memory. 0: the kernel decides.

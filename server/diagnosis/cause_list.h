@@ -55,6 +55,7 @@ std::string Named(const Nodes& nodes);
 std::string Counted(int64_t count, const std::string& text);
 
 // The rules, in the order in which causes explain each other.
+void FindSecondClusters(const Assessment& all, CauseList& causes);
 void FindNodeCauses(const Assessment& all, CauseList& causes);
 void FindSlowCauses(const Assessment& all, CauseList& causes);
 void FindReportedTroubles(const Assessment& all, CauseList& causes);
@@ -67,5 +68,7 @@ void FindGroupCauses(const Assessment& all, CauseList& causes);
 void FindQueueCauses(const Assessment& all, CauseList& causes);
 void FindMirrorCauses(const Assessment& all, CauseList& causes);
 void FindQuotaCauses(const Assessment& all, CauseList& causes);
+void FindOnlySeedNodes(const Assessment& all, CauseList& causes);
+void FindNodesBeyondCaller(const Assessment& all, CauseList& causes);
 
 }  // namespace jangada::diagnosis

@@ -1,6 +1,7 @@
 #include "server/diagnosis/diagnose.h"
 
 #include <algorithm>
+#include <set>
 
 #include "server/diagnosis/assessment.h"
 #include "server/diagnosis/cause_list.h"
@@ -64,6 +65,18 @@ void AddNodes(const Assessment& all, v1::GetStatusResponse& status) {
   }
 }
 
+void AddLagCoverage(const Assessment& all, v1::GetStatusResponse& status) {
+  std::set<int32_t> measured;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
+    if (!node.report->has_lag_coverage()) return;  // an older node may have measured the rest
+    const v1::NodeReport::LagCoverage& coverage = node.report->lag_coverage();
+    measured.insert(coverage.measured().begin(), coverage.measured().end());
+    if (coverage.more_groups()) status.set_more_groups(true);
+  }
+  status.set_groups_unmeasured(std::ssize(measured) < all.view.lag_coverage().partitions());
+}
+
 void AddGroups(const Assessment& all, v1::GetStatusResponse& status) {
   // For some seconds after its coordinator has changed, two nodes report a group.
   std::map<std::string, const v1::GroupLag*> by_name;
@@ -83,6 +96,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
   if (view.bootstrapping() || view.members().empty()) {
     causes.Add(NoCluster(view));
   } else {
+    FindSecondClusters(all, causes);
     FindNodeCauses(all, causes);
     FindClusterCauses(all, causes);
     FindTransactionCauses(all, causes);
@@ -91,6 +105,8 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
     FindQueueCauses(all, causes);
     FindMirrorCauses(all, causes);
     FindQuotaCauses(all, causes);
+    FindOnlySeedNodes(all, causes);
+    FindNodesBeyondCaller(all, causes);
   }
   v1::GetStatusResponse status = causes.ToResponse();
   status.set_cluster_id(view.cluster_id());
@@ -100,6 +116,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
   status.set_summary(Summary(all, status));
   AddNodes(all, status);
   AddGroups(all, status);
+  AddLagCoverage(all, status);
   return status;
 }
 

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -91,6 +92,8 @@ struct GrpcServerOptions {
   quotas::QuotaAdmin* quota_admin = nullptr;
   /// They stop before the server is destroyed; without them gRPC's threads do all the work.
   Workers* workers = nullptr;
+  /// An error refuses every call except those for logins and for status. May be empty.
+  std::function<Status()> check_serving = {};
   bool authentication = false;   // passwords and tokens are checked, and a call needs a name...
   bool allow_anonymous = false;  // ...unless this is set
   /// One sentence for whoever connects and speaks something else than gRPC.

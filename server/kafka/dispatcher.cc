@@ -73,6 +73,11 @@ bool Dispatcher::Dispatch(Bytes frame, std::shared_ptr<const CancellationToken> 
     }
     return false;
   }
+  const auto& check_serving = shared_.options.check_serving;
+  if (const Status serving = check_serving ? check_serving() : Status(); !serving.ok()) {
+    done(Reply{.close = serving.error().message});
+    return false;
+  }
   if (std::optional<std::string> refusal = connection->Admit(api->key)) {
     done(Reply{.close = std::move(refusal)});
     return false;

@@ -52,6 +52,9 @@ struct KafkaOptions {
   quotas::QuotaAdmin* quota_admin = nullptr;
   /// Null: the connection's thread serves every request. See request_cost.h.
   Workers* workers = nullptr;
+  /// An error closes the connection of any request, so that its client turns to another node. May
+  /// be empty.
+  std::function<Status()> check_serving = {};
 };
 
 struct HandlerContext {

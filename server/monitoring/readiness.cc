@@ -3,6 +3,11 @@
 namespace jangada::server {
 namespace {
 
+/// By a cause in the node itself.
+bool IsImpaired(const NodeLook& look) {
+  return look.draining || look.disk_stalled_ms > 0 || !look.refusal.empty();
+}
+
 /// "3 of its 40 replicas ..."
 void AddReplicas(std::vector<std::string>& reasons, const ReplicaTally& tally, size_t count,
                  const char* what) {
@@ -15,6 +20,7 @@ void AddReplicas(std::vector<std::string>& reasons, const ReplicaTally& tally, s
 
 std::vector<std::string> ReasonsNotReady(const NodeLook& look) {
   if (look.draining) return {"The node is being stopped."};
+  if (!look.refusal.empty()) return {look.refusal};
   if (look.disk_stalled_ms > 0) {
     return {"The disk has hung for " + std::to_string(look.disk_stalled_ms / 1000) +
             " s: a write has not completed."};
@@ -56,16 +62,14 @@ void Readiness::Observe(const NodeLook& look, int64_t now_us) {
   good_looks_ = 0;
   if (wanting_since_us_ < 0) wanting_since_us_ = now_us;
   // An election, or a lag under load, is no reason to send every client elsewhere.
-  const bool at_once = look.draining || look.disk_stalled_ms > 0;
-  if (ready_ && !at_once && now_us - wanting_since_us_ < kPatienceUs) return;
+  if (ready_ && !IsImpaired(look) && now_us - wanting_since_us_ < kPatienceUs) return;
   ready_ = false;
   reasons_ = std::move(reasons);
 }
 
 void OwnReadiness::Observe(NodeLook look, int64_t now_us) {
   if (has_caught_up()) {
-    const bool is_impaired = look.draining || look.disk_stalled_ms > 0;
-    reasons_ = is_impaired ? ReasonsNotReady(look) : std::vector<std::string>();
+    reasons_ = IsImpaired(look) ? ReasonsNotReady(look) : std::vector<std::string>();
     return;
   }
   if (look.registered && registered_since_us_ < 0) registered_since_us_ = now_us;

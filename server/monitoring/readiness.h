@@ -1,8 +1,8 @@
 // Readiness: whether a node should be sent work, and if not, why: what /readyz and grpc.health.v1
 // say. A node becomes ready when two looks in a row find nothing wrong, since a follower that has
 // just come back does not know yet how much it lacks; once ready it stays so
-// through an election or a short lag, and is not ready at once when it drains or its disk hangs.
-// Pure; owned by one executor.
+// through an election or a short lag, and is not ready at once when it drains, refuses clients or
+// its disk hangs. Pure; owned by one executor.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,7 @@ struct NodeLook {
   ReplicaTally replicas;
   bool awaits_replicas = false;  // the controller is about to give it some that partitions lack
   size_t not_caught_up = 0;      // replicas, by their leaders' answers
+  std::string refusal = {};      // why it refuses all clients; empty: it does not
 };
 
 /// One sentence each; empty: nothing is wrong.
@@ -49,7 +50,7 @@ class Readiness {
 };
 
 /// What /readyz/node says, for an orchestrator that restarts and evicts nodes by it. A node is
-/// ready once it has caught up since its start. After that only its own stop or its own disk
+/// ready once it has caught up since its start. After that only its own stop, refusal or disk
 /// counts, so that an outage of other nodes does not take this one out of service too.
 class OwnReadiness {
  public:

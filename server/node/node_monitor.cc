@@ -135,6 +135,9 @@ void NodeMonitor::Look() {
   NodeLook look{.draining = draining_,
                 .disk_stalled_ms = context_.services.publisher().Condition().disk_stalled_ms,
                 .found_cluster = controller_services != nullptr};
+  if (const Status serving = context_.services.CheckServing(); !serving.ok()) {
+    look.refusal = serving.error().message;
+  }
   if (controller_services == nullptr || look.disk_stalled_ms > 0) return Observe(look);
   const ReplicaVitals vitals = controller_services->replica().vitals();
   look.controller_known = vitals.has_leader;

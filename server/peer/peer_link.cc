@@ -139,7 +139,11 @@ void PeerLink::Dial(ConnectionClass kind, bool plaintext) {
     stubs_.at(static_cast<size_t>(kind)) = v1::Peer::NewStub(channel);
   }
   v1::PeerHello hello;
-  wire::EncodeIdentity(context_.identity(), hello.mutable_from());
+  const PeerIdentity identity = context_.identity();
+  wire::EncodeIdentity(identity, hello.mutable_from());
+  if (identity.registered_addresses.contains(peer_)) {
+    hello.set_registered_address(identity.registered_addresses.at(peer_).ToString());
+  }
   hello.set_to(peer_.value());
   hello.set_lane(wire::EncodeConnectionClass(kind));
   const auto self = shared_from_this();

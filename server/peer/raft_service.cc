@@ -8,6 +8,7 @@
 
 #include "base/cut_text.h"
 #include "base/log.h"
+#include "server/net/grpc_tls.h"
 
 namespace jangada::server {
 namespace {
@@ -27,6 +28,14 @@ Result<PeerIdentity> JudgeCaller(PeerContext& context, const v1::PeerIdentity& f
   return *peer;
 }
 
+void ReportIfForeign(PeerContext& context, const v1::PeerHello& hello) {
+  const std::optional<PeerIdentity> caller = wire::DecodeIdentity(hello.from());
+  const Uuid own = context.identity().cluster_id;
+  if (!caller || NodeId(hello.to()) != context.self) return;
+  if (own.IsZero() || caller->cluster_id.IsZero() || caller->cluster_id == own) return;
+  context.sink.OnForeignCaller(*caller, hello.registered_address());
+}
+
 grpc::Status Refused(const std::string& sentence) {
   constexpr size_t kMaxBytes = 1'200;  // gRPC drops a status that exceeds its limit for metadata
   return {grpc::StatusCode::PERMISSION_DENIED, CutText(sentence, kMaxBytes)};
@@ -39,8 +48,11 @@ grpc::Status Refused(const std::string& sentence) {
 class RaftService::Stream final
     : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
  public:
-  Stream(RaftService& service, std::string far_end)
-      : service_(service), context_(service.context_), far_end_(std::move(far_end)) {
+  Stream(RaftService& service, std::string far_end, bool is_trusted)
+      : service_(service),
+        context_(service.context_),
+        far_end_(std::move(far_end)),
+        is_trusted_(is_trusted) {
     StartRead(&received_);
   }
 
@@ -81,6 +93,7 @@ class RaftService::Stream final
       log::Warn("peer connection refused peer={} from={} times={} reason=\"{}\"", from, far_end_,
                 times, reason);
     }
+    if (is_trusted_) ReportIfForeign(context_, hello);
     reply_.set_refusal(reason);
     StartWriteAndFinish(EncodedReply(), grpc::WriteOptions(), Refused(reason));
   }
@@ -130,6 +143,7 @@ class RaftService::Stream final
   RaftService& service_;
   PeerContext& context_;
   const std::string far_end_;
+  const bool is_trusted_;  // the caller has shown a node's certificate, or this node has no TLS
   grpc::ByteBuffer received_;
   v1::PeerHelloReply reply_;
   grpc::ByteBuffer encoded_reply_;
@@ -214,7 +228,8 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* RaftService::Connect(
     grpc::CallbackServerContext* context) {
-  return new Stream(*this, context->peer());
+  // A handshake on this port succeeds only with a node's certificate.
+  return new Stream(*this, context->peer(), context_.tls == nullptr || IsEncrypted(*context));
 }
 
 grpc::ServerUnaryReactor* RaftService::Ask(grpc::CallbackServerContext* context,

@@ -90,6 +90,7 @@ void AddSelfReport(const SelfReport& self, v1::NodeReport& report) {
   }
   report.mutable_shared_options()->insert(self.shared_options.begin(), self.shared_options.end());
   report.set_last_end(ToUtf8(self.last_end));
+  report.set_is_only_seed_node(self.is_only_seed_node);
 }
 
 }  // namespace
@@ -223,6 +224,7 @@ void NodeReporter::Impl::AddCondition(const NodeView& node, Member& member) {
   member.set_disk_free_bytes(told.disk_free_bytes);
   member.set_clock_ahead_ms(node.clock_ahead_ms);
   if (told.draining) member.set_stopping_for_ms(age("stopping"));
+  if (told.bad_link) member.set_bad_link_for_ms(age("bad link"));
   if (!told.accepts_produce) member.set_disk_full_for_ms(age("disk full"));
   if (told.disk_stalled_ms > 0) member.set_disk_hung_for_ms(told.disk_stalled_ms);
   if (!told.repairing.empty()) member.set_repairing_for_ms(age("repairing"));

@@ -25,6 +25,7 @@ struct SelfReport {
   std::vector<Listener> listeners;
   std::map<std::string, std::string> shared_options;
   std::string last_end;
+  bool is_only_seed_node = false;
 };
 
 }  // namespace jangada::server

@@ -5,8 +5,8 @@ target_precompile_headers(jangada_integration REUSE_FROM jangada_test_headers)
 target_compile_definitions(jangada_integration PRIVATE JANGADA_SERVER="$<TARGET_FILE:jangada-server>")
 
 jangada_test(integration_tests
-  SOURCES bootstrap_node_test.cc cluster_test.cc disk_test.cc group_consumer_test.cc grpc_groups_test.cc library_test.cc
-    membership_test.cc queue_worker_test.cc refusal_test.cc watch_test.cc
+  SOURCES bootstrap_node_test.cc bounded_poll_test.cc cluster_test.cc disk_test.cc failed_records_test.cc group_consumer_test.cc
+    grpc_groups_test.cc library_test.cc membership_test.cc queue_worker_test.cc refusal_test.cc watch_test.cc
   LIBS jangada_integration jangada_proto metrics_judges raw_http_client
   PRECOMPILED jangada_grpc_test_headers
   LABELS integration
@@ -17,11 +17,16 @@ target_compile_definitions(integration_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE
 jangada_python_test(cli_integration_test FILE cli_test.py LABELS integration LONG)
 jangada_python_test(compaction_integration_test FILE compaction_test.py LABELS integration)
 jangada_python_test(transactions_integration_test FILE transactions_test.py LABELS integration)
+jangada_python_test(dev_test FILE dev_test.py::LifeTest LABELS integration)
 jangada_python_test(balance_drain_test FILE balance_test.py::DrainTest LABELS integration)
 foreach(test access_control cluster_config erase kafka_listeners nearest_replica quota released_bucket shard_threads status
     tls_ports trash upgrade)
   jangada_python_test(${test}_test LABELS integration)
 endforeach()
+
+jangada_python_test(dev_faults_test FILE dev_test.py::FaultTest LABELS integration extended)
+jangada_python_test(second_cluster_test FILE second_cluster_test.py::RefusalTest LABELS integration)
+jangada_python_test(second_cluster_variants_test FILE second_cluster_test.py::VariantsTest LABELS integration extended)
 
 foreach(case Growth Shrink Replacement)
   string(TOLOWER balance_${case}_test name)
@@ -39,6 +44,6 @@ if(NOT JANGADA_ASAN)  # these bound a node's memory, and its allocator keeps wha
 endif()
 
 # With our Python package and librdkafka.
-foreach(test first_steps odd_records reused_sequences)
+foreach(test first_steps odd_records reused_sequences slow_transactions)
   jangada_python_test(${test}_test LABELS integration downloads)
 endforeach()

@@ -90,6 +90,8 @@ class StatusTest(StatusCase):
         self.cli = Cli(f"{one.address(1)},{other.address(1)}")
         cause = self.await_status("second_cluster", "failing: 1 of 1", code=4)
         self.assertCountEqual(re.findall(r"\S+:\d+", cause["what"]), [one.address(1), other.address(1)])
+        for cluster in (one, other):
+            self.assertIn(json.loads(cluster.run("status", "-o", "json"))["cluster_id"], cause["impact"])
 
     def test_metrics_have_the_lag_of_each_group(self) -> None:
         cluster = self.enterContext(Cluster(nodes=1, settings=["groups.partitions=1"]))

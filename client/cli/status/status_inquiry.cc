@@ -194,15 +194,24 @@ class Inquiry {
     return diagnosis::Diagnose(evidence);
   }
 
-  /// Only the caller knows which addresses it takes for one cluster. At a member's address the
-  /// cause is data_lost.
+  /// Only the caller knows which addresses it takes for one cluster, and it may reach a member's
+  /// address that the other nodes do not.
   void AddSecondCluster(v1::GetStatusResponse& status) const {
     std::vector<std::string> strangers;
+    std::set<std::string> cluster_ids = {cluster_id_};
     for (const auto& [address, probe] : probes_) {
       if (!probe.report || probe.report->cluster_id().empty() || cluster_id_.empty()) continue;
-      const bool is_member =
-          std::ranges::count(view().members(), address, &diagnosis::Member::grpc_address) > 0;
-      if (!is_member && probe.report->cluster_id() != cluster_id_) strangers.push_back(address);
+      const std::string& theirs = probe.report->cluster_id();
+      const auto names_it = [&theirs](const v1::Cause& cause) {
+        return cause.text().find(theirs) != std::string::npos;
+      };
+      if (theirs == cluster_id_ || std::ranges::any_of(status.causes(), names_it)) continue;
+      // Behind a tunnel or a published port, a sound member's address may lead anywhere.
+      const auto member =
+          std::ranges::find(view().members(), address, &diagnosis::Member::grpc_address);
+      if (member != view().members().end() && !member->has_unheard_for_ms()) continue;
+      strangers.push_back(address);
+      cluster_ids.insert(theirs);
     }
     if (strangers.empty()) return;
     diagnosis::CauseList first(status.time_ms(), std::nullopt);
@@ -210,7 +219,8 @@ class Inquiry {
         {.kind = "second_cluster",
          .severity = v1::Cause::CRITICAL,
          .what = "another cluster answers at " + diagnosis::Listed(strangers) + " than at " + best_,
-         .impact = "clients with both addresses read and write in either",
+         .impact = "clients with these addresses may read and write in clusters " +
+                   diagnosis::Listed({cluster_ids.begin(), cluster_ids.end()}),
          .next = "correct the addresses, or on a node that started empty: jangada node join MEMBER "
                  "--set-aside"});
     PutFirst(first, status);

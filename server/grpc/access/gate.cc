@@ -82,6 +82,7 @@ Admission Gate::Admit(const grpc::CallbackServerContext& context, const RpcRule&
                                                   : admission.caller_.owner();
   admission.charged_elsewhere_ = IsChargedElsewhere(context, admission);
   if (admission.ok() && !rule.before_login) Prove(context);
+  if (admission.ok()) admission.refusal_ = CheckServing(rule);
   if (!admission.ok() || !enforces_acls()) return admission;
   for (const Need& need : rule.needs) {
     if (need.on != Need::On::kCluster || !need.only_with.empty()) continue;
@@ -90,6 +91,14 @@ Admission Gate::Admit(const grpc::CallbackServerContext& context, const RpcRule&
     if (!allowed.ok()) admission.Refuse(allowed.error());
   }
   return admission;
+}
+
+grpc::Status Gate::CheckServing(const RpcRule& rule) const {
+  const Status serving = options_.check_serving ? options_.check_serving() : Status();
+  if (serving.ok() || rule.rpc.starts_with("Auth/") || rule.rpc.starts_with("ClusterStatus/")) {
+    return grpc::Status::OK;
+  }
+  return StatusOf(serving.error(), nullptr, broker_);
 }
 
 /// Any client can say that it forwards. Without TLS a node cannot prove more, and has no name.
@@ -205,6 +214,7 @@ void Admission::WhenTokenEnds(Callback<> end) const {
 }
 
 grpc::Status Admission::Reauthenticate() const {
+  if (grpc::Status serving = gate_->CheckServing(*rule_); !serving.ok()) return serving;
   if (const Status valid = session_ ? session_->Check() : Status(); !valid.ok()) {
     return Unauthenticated(valid.error(), /*retriable=*/true, gate_->broker());
   }

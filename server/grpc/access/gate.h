@@ -75,7 +75,8 @@ class Admission {
   bool charged_elsewhere() const { return charged_elsewhere_; }
 
   /// A stream asks again for each message. It outlives the expiry of a password's token, but not
-  /// the deletion of its user or a new password. It ends with a provider's token.
+  /// the deletion of its user or a new password. It ends with a provider's token, and when the node
+  /// begins to refuse all clients.
   grpc::Status Reauthenticate() const;
   /// Takes the field `token` of a stream's message; see TokenSession. It means nothing if it is
   /// empty, or if the stream began without a provider's token.
@@ -131,6 +132,9 @@ class Gate {
 
   /// The call's connection belongs to a client that was let in; see connection_table.h.
   void Prove(const grpc::CallbackServerContext& context) const;
+
+  /// See GrpcServerOptions::check_serving.
+  grpc::Status CheckServing(const RpcRule& rule) const;
 
   const Broker& broker() const { return broker_; }
   /// Null: every call is allowed.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <utility>
 
 #include "base/crc32c.h"
 #include "base/loopback.h"
@@ -83,6 +84,18 @@ std::vector<SelfReport::Listener> ListenersOf(const Config& config) {
   add("http", Protocol::kHttp, config.http.advertised.value_or(config.http.listen),
       HttpTls(config));
   return listeners;
+}
+
+std::vector<NodeOption> NodeOptionsOf(const Config& config) {
+  std::vector<NodeOption> options;
+  for (ConfigOption& option : DescribeConfigWithAliases(config)) {
+    options.push_back({.key = std::move(option.key),
+                       .value = std::move(option.value),
+                       .default_value = std::move(option.default_value),
+                       .unit = std::move(option.unit),
+                       .help = std::move(option.help)});
+  }
+  return options;
 }
 
 std::map<std::string, std::string> SharedOptionsOf(const Config& config) {

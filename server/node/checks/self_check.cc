@@ -69,7 +69,12 @@ SelfReport SelfCheck::Report() const {
     report.troubles.emplace_back(found.fault).for_ms = (now_us - found.since_us) / 1000;
   }
   report.shared_options = shared_options_;
-  if (!shared_options_.empty()) report.listeners = listeners_;
+  // Status would blame the addresses of a node that does not serve.
+  if (!shared_options_.empty() && context_.services.CheckServing().ok()) {
+    report.listeners = listeners_;
+  }
+  const std::vector<SeedNode>& seeds = context_.config.cluster.seed_nodes;
+  report.is_only_seed_node = seeds.size() == 1 && seeds.front().node == context_.config.self();
   return report;
 }
 

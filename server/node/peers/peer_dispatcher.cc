@@ -80,9 +80,11 @@ void PeerDispatcher::OnPeerMessages(std::vector<GroupMessage> messages) {
 void PeerDispatcher::OnPeerStatus(const NodeStatus& status) {
   leaders_.Learn(status);
   WithControllerServices([this, status](ControllerServices& controller_services) {
-    hooks_.on_status(status);
+    const int64_t now_us = replicas_->controller_host().shard().NowUs();
     publisher_->catch_up().OnStatus(status);
-    controller_services.liveness().OnStatus(status, replicas_->controller_host().shard().NowUs());
+    publisher_->links().OnStatus(status, now_us);
+    controller_services.liveness().OnStatus(status, now_us);
+    hooks_.on_status(status);
   });
 }
 
@@ -167,6 +169,14 @@ void PeerDispatcher::OnPeerUnreachable(NodeId peer, bool refused) {
 
 void PeerDispatcher::OnPeerConnected(NodeId peer) {
   replicas_->controller_host().shard().Post([this, peer] { publisher_->TellAll(peer); });
+}
+
+void PeerDispatcher::OnForeignCaller(const PeerIdentity& caller,
+                                     const std::string& registered_address) {
+  // Nodes also try a member's former addresses, which may belong to another cluster by now.
+  const Endpoint own = config_.peer.advertised.value_or(config_.peer.listen);
+  if (!registered_address.empty() && registered_address != own.ToString()) return;
+  replicas_->controller_host().shard().Post([this, caller] { hooks_.on_claim(caller); });
 }
 
 void PeerDispatcher::OnPeerAdmitted(const PeerIdentity& peer) {

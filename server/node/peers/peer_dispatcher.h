@@ -30,6 +30,8 @@ class PeerDispatcher final : public PeerSink {
     std::function<void(const PeerIdentity&)> on_admitted;
     /// On group 0's shard, once the node has found its cluster.
     std::function<void(const NodeStatus&)> on_status;
+    /// On group 0's shard: a node of another cluster takes this one for a member.
+    std::function<void(const PeerIdentity&)> on_claim = {};
   };
 
   /// REQUIRES: before the transport starts. All outlive the transport.
@@ -50,6 +52,7 @@ class PeerDispatcher final : public PeerSink {
   void OnPeerUnreachable(NodeId peer, bool refused) override;
   void OnPeerConnected(NodeId peer) override;
   void OnPeerAdmitted(const PeerIdentity& peer) override;
+  void OnForeignCaller(const PeerIdentity& caller, const std::string& registered_address) override;
 
   /// Runs `task` on the group's shard with its replica, or with nullptr if that does not run here.
   void WithReplica(GroupId group, Callback<Replica*> task);

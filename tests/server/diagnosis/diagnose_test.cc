@@ -137,6 +137,21 @@ TEST_F(DiagnoseTest, WhoHoldsReadersBackIsNamedAndWarnedOfOnceItShouldHaveEnded)
   EXPECT_THAT(FirstLine(), ::testing::EndsWith("purge those: jangada topic trash"));
 }
 
+TEST_F(DiagnoseTest, AGroupWithoutCommitsIsNamedOnlyWhileTransactionsKeepTimingOut) {
+  v1::NodeReport::GroupStall& stall = *Report(2).add_group_stalls();
+  stall.set_group("booking");
+  stall.set_kind(v1::NodeReport::GroupStall::UNCOMMITTED);
+  EXPECT_EQ(Causes(), "");
+  Report(3).add_timeout_streaks()->set_count(2);
+  EXPECT_EQ(Causes(), "NOTICE group_transactions_time_out");
+  EXPECT_THAT(FirstLine(), HasSubstr("group booking has not advanced"));
+  EXPECT_THAT(FirstLine(), HasSubstr("2 transactions of one producer in a row"));
+  stall.set_kind(v1::NodeReport::GroupStall::STUCK);
+  EXPECT_EQ(Causes(), "NOTICE group_transactions_time_out, NOTICE group_stuck");
+  Report(2).clear_group_stalls();
+  EXPECT_EQ(Causes(), "");
+}
+
 TEST_F(DiagnoseTest, ACleaningThatIsSlowHeldBackOrFailedIsNamed) {
   v1::NodeReport::Cleaning& cleaning = *Report(2).add_cleanings();
   cleaning.set_topic("state");
@@ -262,7 +277,30 @@ TEST_F(DiagnoseTest, TheNetworkIsNotBlamedForAStartAHungThreadOrAnotherDisk) {
   Report(3).set_thread_hung_for_ms(6'000);
   EXPECT_EQ(Causes(), "WARNING node_hung 3");
   Report(3).set_cluster_id("theirs");
-  EXPECT_EQ(Causes(), "WARNING data_lost 3");
+  EXPECT_EQ(Causes(), "CRITICAL second_cluster 3, WARNING data_lost 3");
+}
+
+TEST_F(DiagnoseTest, ANodeThatOnlyTheCallerCannotReachIsANotice) {
+  evidence_.probes[3].caller_reach = v1::REACH_SILENT;
+  EXPECT_EQ(Causes(), "NOTICE client_port_unreachable 3");
+  evidence_.probes[2] = {.reach = v1::REACH_SILENT, .caller_reach = v1::REACH_SILENT};
+  EXPECT_EQ(Causes(), "WARNING client_port_unreachable 2, NOTICE client_port_unreachable 3");
+}
+
+TEST_F(DiagnoseTest, GroupsAreUnmeasuredUntilReportsCoverAllCoordinators) {
+  for (const int32_t id : {1, 2, 3}) {
+    Report(id).mutable_lag_coverage()->set_partitions(3);
+    Report(id).mutable_lag_coverage()->add_measured(id - 1);
+  }
+  EXPECT_FALSE(Ask().groups_unmeasured());
+  Lose(3, v1::REACH_REFUSED);
+  EXPECT_TRUE(Ask().groups_unmeasured());
+  Report(2).mutable_lag_coverage()->add_measured(2);
+  Report(2).mutable_lag_coverage()->set_more_groups(true);
+  EXPECT_FALSE(Ask().groups_unmeasured());
+  EXPECT_TRUE(Ask().more_groups());
+  Report(2).clear_lag_coverage();  // an older node
+  EXPECT_FALSE(Ask().groups_unmeasured());
 }
 
 TEST_F(DiagnoseTest, AnOlderProgramWithoutAReportIsNoCause) {
@@ -367,6 +405,12 @@ TEST_F(DiagnoseTest, AdviceWaitsUntilTheIncidentIsOver) {
             "NOTICE upgrade_unfinished, NOTICE leaders_uneven 2 3, NOTICE single_replica");
   Seen(3, 3).set_stopping_for_ms(0);
   EXPECT_EQ(Causes(), "WARNING node_stopping 3");
+}
+
+TEST_F(DiagnoseTest, ANodeThatAvoidsLeadingIsNamed) {
+  Seen(3, 3).set_bad_link_for_ms(60'000);
+  EXPECT_EQ(Causes(), "NOTICE leadership_avoided 3");
+  EXPECT_THAT(FirstLine(), HasSubstr("node 3 has avoided leading since"));
 }
 
 TEST_F(DiagnoseTest, TwoReplicasOnThreeNodesAreMentioned) {
