@@ -1,8 +1,11 @@
 # Three nodes and the console on one machine, open to whoever reaches them. docs/operate/install.md has the details.
 #
-#   export JANGADA_CONSOLE_PASSWORD=...    # 12 characters or more; without it there is no console
-#   export JANGADA_BUCKET_URL=s3://...     # optional, with the other JANGADA_BUCKET_ variables below
 #   docker compose up --build --wait       # in the root of the checkout
+#
+# Put the variables into a file .env there, so that every shell gives the nodes the same ones:
+#
+#   JANGADA_CONSOLE_PASSWORD=...           # 12 characters or more; without it there is no console
+#   JANGADA_BUCKET_URL=s3://...            # optional, with the other JANGADA_BUCKET_ variables below
 #
 #             from the host             from a container in this network
 #   Kafka     127.0.0.1:9092            jangada-1:9092
@@ -19,6 +22,8 @@ x-options: &options
   JANGADA_SET_OBJECT_STORAGE_ENDPOINT: ${JANGADA_BUCKET_ENDPOINT:-}
   JANGADA_SET_OBJECT_STORAGE_REGION: ${JANGADA_BUCKET_REGION:-}
   JANGADA_SET_OBJECT_STORAGE_CREDENTIALS_FILE: ${JANGADA_BUCKET_URL:+/run/secrets/bucket-credentials}
+  # No program reads this. Compose recreates a container when a variable changes, but not when the content of a config does.
+  RECREATE_WHEN_CHANGED: ${JANGADA_CONSOLE_PASSWORD:-} ${JANGADA_BUCKET_ACCESS_KEY_ID:-}
 
 x-node: &node
   image: ${JANGADA_IMAGE:-localhost/jangada:0.5.0}
@@ -50,6 +55,7 @@ services:
 
   jangada-2:
     <<: *node
+    pull_policy: never  # the first node builds or pulls the image
     environment:
       <<: *options
       JANGADA_SET_NODE_ID: "2"
@@ -62,6 +68,7 @@ services:
 
   jangada-3:
     <<: *node
+    pull_policy: never
     environment:
       <<: *options
       JANGADA_SET_NODE_ID: "3"

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -25,10 +26,27 @@ constexpr char kGenerationsFile[] = "generations";
 
 std::string Reason() { return std::strerror(errno); }
 
+/// Who runs this process, and who owns `path` or the nearest directory above it that can be seen.
+/// In numbers, because an image has neither names of users nor a shell to look them up.
+std::string OwnershipOf(const std::string& path) {
+  std::error_code ignored;
+  std::filesystem::path seen = std::filesystem::absolute(path, ignored);
+  struct stat found = {};
+  while (stat(seen.c_str(), &found) != 0) {
+    if (!seen.has_relative_path()) return "";
+    seen = seen.parent_path();
+  }
+  return ". This process runs as user " + std::to_string(geteuid()) + " and group " +
+         std::to_string(getegid()) + "; " + seen.string() + " belongs to user " +
+         std::to_string(found.st_uid) + " and group " + std::to_string(found.st_gid);
+}
+
 Error CannotUse(const std::string& path, const std::string& reason) {
+  const bool is_denied = reason.find(std::strerror(EACCES)) != std::string::npos;
   return {ErrorCode::kIoError,
           "data_dir " + path + " cannot be used (" + reason +
-              "); check its owner and permissions, and that its disk is there"};
+              "); check its owner and permissions, and that its disk is there" +
+              (is_denied ? OwnershipOf(path) : "")};
 }
 
 std::string Seal(std::string_view body) {

@@ -28,7 +28,9 @@ constexpr std::string_view kKeysBeforeSecurity =
 constexpr char kHowToClose[] =
     "make certificates with `jangada cert create` and add the three lines `tls.dir: "
     "/etc/jangada/tls`, `security.authentication: true` and `security.acls: true`, or, on a "
-    "network that you trust, set `allow_anonymous: true`.";
+    "network that you trust, set `allow_anonymous: true`. In a container, use the variables "
+    "JANGADA_SET_TLS_DIR, JANGADA_SET_SECURITY_AUTHENTICATION and JANGADA_SET_SECURITY_ACLS, or "
+    "JANGADA_SET_ALLOW_ANONYMOUS=true.";
 
 TlsMode ModeOf(const std::string& word, TlsMode automatic) {
   if (word == "auto") return automatic;

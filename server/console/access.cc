@@ -32,7 +32,9 @@ std::optional<HttpAnswer> RequireLoopback(const HttpRequest& request) {
     return PlainAnswer(
         404,
         "This port serves /healthz, /metrics and /readyz only, because http.listen is "
-        "not a loopback address; set console.password_file to serve the console here.\n");
+        "not a loopback address; set console.password_file to serve the console here. In a "
+        "container that is JANGADA_SET_CONSOLE_PASSWORD_FILE; with the compose file, set "
+        "JANGADA_CONSOLE_PASSWORD in .env.\n");
   }
   if (IsLoopbackHost(WithoutPort(request.header("host"))) && !CameThroughProxy(request)) {
     return AnswerAboutSession(request);

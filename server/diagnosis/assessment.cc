@@ -27,8 +27,10 @@ NodeFacts FactsOf(const Member& member, const Evidence& evidence) {
   if (const auto found = evidence.probes.find(member.node_id()); found != evidence.probes.end()) {
     const Probe& probe = found->second;
     node.reach = std::max(probe.reach, probe.caller_reach);
-    node.client_reach =
-        probe.caller_reach == v1::REACH_UNSPECIFIED ? probe.reach : probe.caller_reach;
+    const bool can_forward = probe.reach == v1::REACH_ANSWERED && probe.report.has_value();
+    node.client_reach = can_forward || probe.caller_reach == v1::REACH_UNSPECIFIED
+                            ? probe.reach
+                            : probe.caller_reach;
     node.probe = &probe;
     if (probe.report) node.report = &*probe.report;
   }

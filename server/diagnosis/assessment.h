@@ -38,7 +38,7 @@ struct NodeFacts {
   const v1::NodeReport* report = nullptr;          // its own; nullptr: none
   const Probe* probe = nullptr;                    // nullptr: it was not asked
   v1::Reach reach = v1::REACH_UNSPECIFIED;         // the best of all attempts
-  v1::Reach client_reach = v1::REACH_UNSPECIFIED;  // the caller's, if it tried
+  v1::Reach client_reach = v1::REACH_UNSPECIFIED;  // the caller's, directly or by forwarding
   int64_t unheard_for_ms = kUnknownAge;            // the longest that any node reports
   bool never_heard = false;                        // by the node that reports it
   bool heard = false;                              // by some other node

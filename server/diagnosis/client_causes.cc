@@ -64,6 +64,27 @@ void FindBadListeners(const Assessment& all, CauseList& causes) {
   }
 }
 
+void FindNodesBeyondCaller(const Assessment& all, CauseList& causes) {
+  Finding finding{.kind = "client_port_unreachable",
+                  .severity = v1::Cause::NOTICE,
+                  .impact = Named({all.view.node_id()}) +
+                            " reaches {it|them}, and forwards the records of gRPC clients",
+                  .next =
+                      "run commands for a single node, such as a drain, in the cluster's network, "
+                      "or check grpc.advertised and the firewall"};
+  std::vector<std::string> addresses;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.probe == nullptr || node.state != NodeState::kUp || id == all.view.node_id()) continue;
+    const v1::Reach direct = node.probe->caller_reach;
+    const bool failed = direct == v1::REACH_SILENT || direct == v1::REACH_REFUSED;
+    if (!failed || node.client_reach != v1::REACH_ANSWERED) continue;
+    finding.nodes.insert(id);
+    addresses.push_back(node.member->grpc_address());
+  }
+  finding.what = "this client cannot reach {nodes} at " + Listed(addresses);
+  if (!finding.nodes.empty()) causes.Add(finding);
+}
+
 void FindDifferentOptions(const Assessment& all, CauseList& causes) {
   std::map<std::string, std::map<std::string, Nodes>> by_option_and_value;
   for (const auto& [id, node] : all.nodes) {

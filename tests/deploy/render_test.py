@@ -1,6 +1,7 @@
 """The chart and the compose file as text: their own tools accept them, and wrong values get a sentence."""
 
 import json
+import os
 import re
 import unittest
 
@@ -127,6 +128,17 @@ class RenderTest(unittest.TestCase):
             files = {one["target"]: project["configs"][one["source"]]["content"] for one in service["configs"]}
             self.assertEqual(files[variables["JANGADA_SET_OBJECT_STORAGE_CREDENTIALS_FILE"]],
                              "[default]\naws_access_key_id = id\naws_secret_access_key = se/cret\n")
+
+    def test_only_the_service_that_builds_the_image_may_pull_it(self) -> None:
+        for service in support.render_compose()["services"].values():
+            self.assertEqual(service.get("pull_policy"), None if "build" in service else "never")
+
+    def test_a_new_password_or_key_changes_the_hash_by_which_compose_recreates_each_node(self) -> None:
+        for variable in ("JANGADA_CONSOLE_PASSWORD", "JANGADA_BUCKET_ACCESS_KEY_ID"):
+            hashes = {line for value in ("the-first-value", "the-second-value")
+                      for line in run("docker-compose", "--file", ROOT / "compose.yaml", "config", "--hash=*",
+                                      env={**os.environ, variable: value}).splitlines()}
+            self.assertEqual(len(hashes), 6, variable)
 
     def test_chart_and_compose_file_name_this_version(self) -> None:
         version = re.search(r"project\(jangada VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text())[1]

@@ -109,5 +109,6 @@ def render(values: dict[str, Any] | str, release: str = RELEASE, *flags: str,
 
 def render_compose(password: str | None = None, file: str = "compose.yaml", **variables: str) -> Manifest:
     variables |= {} if password is None else {"JANGADA_CONSOLE_PASSWORD": password}
-    text = run("docker-compose", "--file", ROOT / file, "config", "--format=json", env={**os.environ, **variables})
+    text = run("docker-compose", "--file", ROOT / file, "--env-file", os.devnull, "config", "--format=json",
+               env={**os.environ, **variables})
     return dict(json.loads(text))

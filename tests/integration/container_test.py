@@ -7,7 +7,8 @@ import os
 import subprocess
 import unittest
 
-from tests.fixture.local_cluster import BIN, Cluster, wait_until
+from tests.fixture.local_cluster import BIN, ROOT, Cluster, wait_until
+from tests.server.console.console_client import Client
 
 AUTOMATIC = ["cluster.admit_new_nodes=true", "cluster.replace_lost_disks=true"]
 
@@ -42,6 +43,37 @@ class ContainerTest(unittest.TestCase):
             cluster.start(3, wait=False)
             self.assertEqual(third.wait(120), 1)
             self.assertIn("refused permanently", third.last_lines())
+
+    def test_the_exits_of_a_new_disk_are_no_crash_loop_once_it_has_joined(self) -> None:
+        with Cluster() as cluster:
+            cluster.kill(3)
+            cluster.wipe(3)
+            for _ in range(3):  # as a restart policy does
+                cluster.start(3, wait=False)
+                self.assertEqual(cluster.members[3].wait(120), 1)
+            cluster.run("node", "remove", "3", "--yes", "--timeout", "50")
+            cluster.run("node", "add", "3", "--timeout", "50")
+            cluster.start(3)
+            status = cluster.run("status")
+            self.assertNotIn("crash loop", status)
+            self.assertNotIn("node remove", status)
+
+    def test_a_node_that_only_the_asker_cannot_reach_is_a_notice(self) -> None:
+        with Cluster(nodes=2) as cluster:
+            def severities() -> list[str]:
+                status = Client(cluster.port("http")).call("ClusterStatus/GetStatus", caller_reach={2: "REACH_SILENT"})
+                return [one["severity"] for one in status["causes"] if one["kind"] == "client_port_unreachable"]
+            wait_until(lambda: severities() == ["NOTICE"], 60, "the notice")
+            cluster.stop(2)
+            cluster.start(2, wait=False, settings=[f"grpc.advertised={cluster.address(2, 'http')}"])
+            wait_until(lambda: severities() == ["WARNING"], 60, "the warning")
+
+    def test_the_image_s_configuration_is_refused_with_the_variables_to_set(self) -> None:
+        config = ROOT / "deploy/image/jangada.yaml"
+        done = subprocess.run([BIN / "jangada-server", "--config", config, "--print-config"],
+                              capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("JANGADA_SET_ALLOW_ANONYMOUS=true", done.stderr)
 
     def test_a_node_that_waits_for_its_cluster_is_alive_and_not_ready(self) -> None:
         cluster = Cluster(settings=AUTOMATIC)

@@ -236,6 +236,8 @@ class MistakesTest(CliTest):
         said = self.ends(f"data_dir={closed}", user=NOBODY if os.geteuid() == 0 else None)
         self.assertIn(f"data_dir {closed} cannot be used (cannot open {closed}/lock: Permission denied); check its "
                       "owner and permissions", said)
+        self.assertIn(f"This process runs as user {os.geteuid() or NOBODY} and group ", said)
+        self.assertIn(f"{closed} belongs to user {os.geteuid()} and group ", said)
 
     def test_a_data_folder_from_the_future(self):
         theirs = self.cluster.members[3].data

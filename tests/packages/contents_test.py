@@ -60,6 +60,7 @@ class ContentsTest(unittest.TestCase):
             self.assertEqual((process / "comm").read_text(), "jangada-server\n")
             mapped = re.findall(r"(?m)^\S+ ..x. \S+ \S+ \S+ +(/.*)$", (process / "maps").read_text())
             self.assertEqual({pathlib.Path(file).parent for file in mapped}, {top / "lib", top / "libexec"})
+        self.assertIn("is ready", run("env", f"PATH={links}", "jangada", "dev", "--", "jangada", "wait", "--ready"))
         self.assertRaisesRegex(AssertionError, "(?s)exit 127.*link to it", run,
                                shutil.copy(top / "bin" / "jangada", self.folder / "links" / "copy"))
 
@@ -103,6 +104,8 @@ class ContentsTest(unittest.TestCase):
             self.assertTrue(pathlib.Path(f"{root}{library}").is_file(), library)
         self.assertRaisesRegex(AssertionError, "open to other machines", run, *command, "--print-config")
         self.assertIn("data_dir: /var/lib/jangada\n", run(*command, "--set=allow_anonymous=true", "--print-config"))
+        self.assertEqual((root / "tmp").stat().st_mode, (root / "var/lib/jangada").stat().st_mode)  # for any user
+        run(root / "usr/bin/jangada", "dev", "--", "true")
 
         # The Dockerfile gives the same image.
         layers = self.folder / "layers"
@@ -117,6 +120,7 @@ class ContentsTest(unittest.TestCase):
         ignored = [line.strip("/") if line.startswith("/") else f"**/{line.rstrip('/')}"
                    for line in (ROOT / ".gitignore").read_text().splitlines()]
         self.assertEqual(re.findall(r"(?m)^[^#\n].*", (ROOT / ".dockerignore").read_text()), ignored)
+        self.assertIn("**/.env", ignored, "it holds the secrets of the compose file")
 
     def test_fetch_content_takes_the_client_library_only(self) -> None:
         project, build = self.folder / "project", self.folder / "build"

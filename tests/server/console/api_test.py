@@ -113,6 +113,7 @@ class NodeTest(unittest.TestCase):
         with Cluster(nodes=1, offset=0, settings=everywhere) as cluster:
             self.assertEqual(self.statuses(cluster), [404, 404, 200, 200])
             self.assertIn("set console.password_file", Client(8092).send("/").text)
+            self.assertRegex(Client(8092).send("/").text, "JANGADA_SET_CONSOLE_PASSWORD_FILE.*JANGADA_CONSOLE_PASSWORD")
         with Cluster(nodes=1, offset=0, settings=[*everywhere, f"console.password_file={self.file}"]) as cluster:
             self.assertEqual(self.statuses(cluster), [401, 401, 200, 200])
             self.assertEqual(self.statuses(cluster, PASSWORD + "!"), [401, 401, 200, 200])
