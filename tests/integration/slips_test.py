@@ -30,6 +30,29 @@ class SlipsTest(ClusterCase):
         self.assertEqual(ran.code, 5 if "[y/N]" in ran.out else 0, ran)
         return str(ran.out) if ran.code else ""
 
+    def test_the_name_of_a_format_in_place_of_a_pattern_gets_a_hint(self) -> None:
+        self.topic("formats", 2)
+        ran = self.jangada("consume", "formats", "--format", "json")
+        self.assertEqual((ran.returncode, ran.stdout, ran.stderr.count(b"use -o json")), (0, b"jsonjson", 1))
+        self.assertEqual(self.do("consume", "formats", "--format", "x"), "xx")
+        self.assertEqual(self.do("consume", "formats", "--format", "json%o"), "json0json1")
+
+    def test_describe_shows_the_retention_in_effect(self) -> None:
+        week = 604_800_000
+        for name, settings, text, limits in (
+                ("by-default", [], "the last 7d (retention.ms is the default)", (week, -1)),
+                ("by-both", ["retention.ms=2d", "retention.bytes=512"], "the last 2d and 512 B a partition",
+                 (172_800_000, 512)),
+                ("by-neither", ["retention.ms=-1", "retention.bytes=-5"], "no limit of age or size", (-1, -1)),
+                ("by-key", ["retention.ms=2d", "cleanup.policy=compact"], "no limit of age or size", (-1, -1))):
+            self.topic(name, 0, *settings)
+            self.assertIn(f"\nretention   {text}\n", self.do("topic", "describe", name))
+            described = self.json("topic", "describe", name)
+            self.assertEqual((described["retention_ms"], described["retention_bytes"]), limits)
+        self.do("mirror", "demote", "--topics", "by-default", "--yes")
+        self.assertIn("as at the source; after a promotion, the last 7d", self.do("topic", "describe", "by-default"))
+        self.assertIsNone(self.json("topic", "describe", "by-default")["retention_ms"])
+
     def test_a_setting_that_deletes_records_says_how_many_and_asks(self) -> None:
         self.topic("events", 100, "retention.ms=30d")
         alter = ("topic", "alter", "events", "--set")

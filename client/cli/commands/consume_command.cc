@@ -1,6 +1,7 @@
 #include "client/cli/commands/consume_command.h"
 
 #include <algorithm>
+#include <cctype>
 #include <iostream>
 #include <set>
 #include <utility>
@@ -127,7 +128,8 @@ class Printer {
         unresolved_(from_beginning ? Start::Earliest() : Start::Latest()),
         consumer_(context.client, {.out_of_range = from_beginning ? OutOfRangePolicy::kEarliest
                                                                   : OutOfRangePolicy::kFail,
-                                   .isolation = IsolationOf(options)}),
+                                   .isolation = IsolationOf(options),
+                                   .warn_out_of_range = false}),
         progress_({.progress = context.output.progress && (take_ || !StdoutIsTerminal())}) {}
 
   Status Run(const ReadRanges& ranges) {
@@ -429,6 +431,13 @@ Status ConsumeCommand(const Context& context, ConsumeOptions options) {
   if (!options.queue.empty()) TRY(CheckOptionsForQueue(options));
   TRY(CheckOptions(context, options));
   TRY(RecordFormat::Parse(options.format));
+  // A single character is a way to count records; a word was meant as the name of a format.
+  if (options.format.size() > 1 &&
+      std::ranges::all_of(options.format, [](unsigned char c) { return std::isalpha(c) != 0; })) {
+    std::cerr << "jangada: warning: --format takes a pattern such as '%k %v\\n', so each record is "
+                 "printed as '"
+              << options.format << "'; for JSON, use -o json\n";
+  }
   TRY_ASSIGN(const StartPosition from,
              ParseStartPosition(options.from.empty() ? "beginning" : options.from));
   TRY_ASSIGN(const StartPosition until,

@@ -10,6 +10,7 @@
 #include "client/cli/commands/topic_alter_command.h"
 #include "client/cli/commands/trash_command.h"
 #include "client/cli/context.h"
+#include "client/cli/input/retention.h"
 #include "client/cli/input/start_position.h"
 #include "client/cli/output/compaction_report.h"
 #include "client/cli/output/json.h"
@@ -180,6 +181,9 @@ Status DescribeTopic(const Context& context, const std::string& name) {
   std::string out = "topic       " + topic.name + "\nid          " + topic.id + "\npartitions  " +
                     std::to_string(topic.partitions.size()) + "\nreplicas    " +
                     std::to_string(topic.replication_factor) + "\n";
+  if (const std::string retention = RetentionText(topic); !retention.empty()) {
+    out += "retention   " + retention + "\n";
+  }
   if (topic.is_mirror) out += "mirror      refuses writers: see `jangada mirror status`\n";
   if (topic.configs_hidden) out += "config      hidden: needs the right describe-configs\n";
   for (const auto& [key, value] : topic.configs) out += "config      " + key + "=" + value + "\n";
@@ -200,12 +204,15 @@ Command TopicDescribeRow() {
               "CAUGHT-UP those that hold all of it (the in-sync replicas, ISR). START and END are "
               "offsets: of the first "
               "record, and of the next one to come. A compacted topic has a second table: DIRTY is "
-              "what came since compaction was last due, and the last pass is the leader's.",
+              "what came since compaction was last due, and the last pass is the leader's. The "
+              "retention is the one in effect, defaults included. In JSON, -1 means no limit, and "
+              "null that the settings are hidden or do not apply, as in a mirror.",
           .arguments = {TopicArgument(name.get())},
           .examples = {{"Show each partition's leader and in-sync replicas",
                         "jangada topic describe events"}},
           .json = R"({"topic": "string", "id": "string", "replicas": "integer",
  "configs": {"*": "string"}, "configs_hidden": "boolean",
+ "retention_ms": "integer|null", "retention_bytes": "integer|null",
  "compacted": "boolean", "awaits_compaction": "boolean", "is_mirror": "boolean",
  "partitions": [)" +
                   std::string(kPartitionShape) + "]}",

@@ -1,5 +1,6 @@
 #include "client/cli/input/retention.h"
 
+#include <algorithm>
 #include <cmath>
 #include <vector>
 
@@ -30,6 +31,26 @@ Retention RetentionOf(const Configs& configs) {
   if (policy != configs.end() && policy->second.find("delete") == std::string::npos) return {};
   return {.ms = LimitOf(configs, "retention.ms", kDefaultRetentionMs),
           .bytes = LimitOf(configs, "retention.bytes", -1)};
+}
+
+std::optional<Retention> RetentionInEffect(const TopicView& topic) {
+  const bool is_internal =
+      topic.name == "__consumer_offsets" || topic.name == "__transaction_state";
+  if (topic.configs_hidden || topic.is_mirror || is_internal) return std::nullopt;
+  const Retention limits = RetentionOf(topic.configs);
+  return Retention{.ms = std::max<int64_t>(limits.ms, -1),
+                   .bytes = std::max<int64_t>(limits.bytes, -1)};
+}
+
+std::string RetentionText(const TopicView& topic) {
+  TopicView promoted = topic;
+  promoted.is_mirror = false;
+  const std::optional<Retention> limits = RetentionInEffect(promoted);
+  if (!limits) return "";
+  std::string text = *limits == Retention() ? "no limit of age or size" : LimitsText(*limits);
+  if (limits->ms >= 0 && !topic.configs.contains("retention.ms"))
+    text += " (retention.ms is the default)";
+  return topic.is_mirror ? "as at the source; after a promotion, " + text : text;
 }
 
 std::optional<Retention> TightenedLimits(const TopicView& topic, const ConfigChanges& changes) {

@@ -20,6 +20,13 @@ struct Retention {
 /// The limits in force for a topic that has set `configs`.
 Retention RetentionOf(const std::map<std::string, std::string>& configs);
 
+/// The limits by which the topic deletes records now. nullopt: its settings are hidden, or do not
+/// apply, as in a mirror or an internal topic.
+std::optional<Retention> RetentionInEffect(const TopicView& topic);
+/// The same for people: "the last 7d (retention.ms is the default)". Empty: there is nothing to
+/// say.
+std::string RetentionText(const TopicView& topic);
+
 /// Those limits that are tighter after the changes than before; nullopt: none is. A topic whose
 /// settings are hidden is taken to have had no limits.
 std::optional<Retention> TightenedLimits(const TopicView& topic, const ConfigChanges& changes);

@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/utf8.h"
 #include "client/admin/cluster_config.h"
+#include "client/cli/input/retention.h"
 #include "client/cli/output/json_values.h"
 #include "client/cli/parser/values.h"
 
@@ -135,11 +136,14 @@ std::string Topics(const std::vector<TopicEntry>& topics) {
 }
 
 std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& partitions) {
+  const std::optional<Retention> retention = RetentionInEffect(topic);
   return Document({{"topic", topic.name},
                    {"id", topic.id},
                    {"replicas", topic.replication_factor},
                    {"configs", ConfigsOf(topic.configs)},
                    {"configs_hidden", topic.configs_hidden},
+                   {"retention_ms", retention ? Json(retention->ms) : Json()},
+                   {"retention_bytes", retention ? Json(retention->bytes) : Json()},
                    {"compacted", topic.compacted},
                    {"awaits_compaction", topic.awaits_compaction},
                    {"is_mirror", topic.is_mirror},

@@ -101,7 +101,7 @@ export function groupView(name) {
         charts,
         chart(`Lag in records${qualifier}`, lagRecords, count),
         chart(`Lag in time${qualifier}`, lagMs, duration),
-        chart("Records committed", committed, (value) => `${count(value)}/s`),
+        chart("Offsets committed", committed, (value) => `${count(value)}/s`),
       );
       partitions.update(group.partitions.map(withMissed));
       members.update(group.members);

@@ -22,8 +22,11 @@ export function healthOf(partitions) {
   return partitions.some((state) => state.reassigning) ? badge("notice", "moving") : badge("good", "healthy");
 }
 
-/** Undefined unless every leader has answered, and for a compacted topic, whose offsets do not tell. */
-export function recordCount(partitions) {
+/**
+ * The offsets between start and end, which include markers and aborted records. Undefined unless every leader has
+ * answered, and for a compacted topic, where most may be empty.
+ */
+export function offsetCount(partitions) {
   if (!partitions.every((state) => state.from_leader && !state.compaction)) return undefined;
   return sum(partitions, (state) => state.high_watermark - state.log_start_offset);
 }
@@ -115,10 +118,10 @@ export function partitionsTab() {
       { title: "Start offset", number: true, cell: fromLeader((state) => state.log_start_offset) },
       { title: "End offset", number: true, cell: fromLeader((state) => state.high_watermark) },
       {
-        title: "Records",
+        title: "Offsets",
         number: true,
-        cell: (state) => ifKnown(recordCount([state]), count),
-        sort: (state) => recordCount([state]) ?? -1,
+        cell: (state) => ifKnown(offsetCount([state]), count),
+        sort: (state) => offsetCount([state]) ?? -1,
       },
       { title: "", number: true, cell: actionsFor },
     ],

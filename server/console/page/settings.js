@@ -4,7 +4,7 @@ import { call } from "./api.js";
 import { button, h, muted, show } from "./dom.js";
 import { input, numberInput, openDialog } from "./form.js";
 import { duration, plural, size } from "./format.js";
-import { recordCount } from "./partitions.js";
+import { offsetCount } from "./partitions.js";
 import { lossBy } from "./retention.js";
 import { Table } from "./table.js";
 import { deleteTopic } from "./trash.js";
@@ -120,7 +120,7 @@ export function settingsTab(name) {
         button("Change another setting", () => changeSetting(name)),
         button("Add partitions", () => addPartitions(topic)),
         h("span", { class: "grow" }),
-        button("Delete topic", () => deleteTopic(name, recordCount(partitions)), { class: "danger" }),
+        button("Delete topic", () => deleteTopic(name, offsetCount(partitions)), { class: "danger" }),
       );
     },
   };

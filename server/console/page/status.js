@@ -21,12 +21,16 @@ export async function refreshStatus() {
   }
   const lag = sum(status.groups, (group) => group.lag_records);
   // A list without groups may also mean that none has been measured yet.
-  totalLag.add(lag > 0 || (isLagComplete() && status.groups.length > 0) ? lag : undefined);
+  const isKnown = lag > 0 || (isLagComplete() && status.groups.length > 0);
+  // Without the groups of one coordinator, the chart would fall as if they had caught up.
+  totalLag.add(isKnown && !status.groups_unmeasured ? lag : undefined);
 }
 
 /** Whether every group's coordinator has reported, and has heard from the leaders of all the group's partitions. */
 export function isLagComplete() {
   return (
+    !status.groups_unmeasured &&
+    !status.more_groups &&
     status.partitions?.without_leader === 0 &&
     status.nodes.every((node) => node.reported || !node.up) &&
     status.groups.every((group) => group.complete)

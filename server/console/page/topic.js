@@ -7,7 +7,7 @@ import { compactionTab, dirtyBytes } from "./compaction.js";
 import { button, h, route, show, titleBar } from "./dom.js";
 import { count, plural, size } from "./format.js";
 import { mirrorTab } from "./mirror.js";
-import { endOffsets, healthOf, partitionsTab, recordCount } from "./partitions.js";
+import { endOffsets, healthOf, offsetCount, partitionsTab } from "./partitions.js";
 import { produceRecord } from "./produce.js";
 import { recordsTab } from "./records.js";
 import { settingsTab } from "./settings.js";
@@ -30,21 +30,21 @@ function chartsOf(topic, partitions) {
   const id = `${topic.topic_id} ${topic.compacted}`;
   if (figures.id !== id) figures = { id, rate: new Rate(), level: new Series() };
   figures.rate.observe(endOffsets(partitions));
-  figures.level.add(topic.compacted ? dirtyBytes(partitions) : recordCount(partitions));
+  figures.level.add(topic.compacted ? dirtyBytes(partitions) : offsetCount(partitions));
   return [
-    chart("Records in", figures.rate, (value) => `${count(value)}/s`),
-    topic.compacted ? chart("Dirty", figures.level, size) : chart("Records kept", figures.level, count),
+    chart("Offsets added", figures.rate, (value) => `${count(value)}/s`),
+    topic.compacted ? chart("Dirty", figures.level, size) : chart("Offsets kept", figures.level, count),
   ];
 }
 
 function summaryOf(topic, partitions) {
-  const records = recordCount(partitions);
+  const offsets = offsetCount(partitions);
   const bytes = sizeOf(topic.name, partitions.length);
   const facts = [
     plural(partitions.length, "partition"),
     plural(topic.replication_factor, "replica"),
     ...(topic.is_mirror ? ["mirror"] : []),
-    topic.compacted ? "compacted" : records === undefined ? "records unknown" : plural(records, "record"),
+    topic.compacted ? "compacted" : offsets === undefined ? "offsets unknown" : plural(offsets, "offset"),
     bytes === undefined ? "size unknown" : size(bytes),
   ];
   return [healthOf(partitions), facts.map((fact) => [" · ", h("span", { class: "fact" }, fact)])];

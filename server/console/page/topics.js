@@ -6,7 +6,7 @@ import { Rate, sparkline } from "./chart.js";
 import { button, h, link, muted, route, show, titleBar } from "./dom.js";
 import { input, numberInput, openDialog, parsePairs, textArea } from "./form.js";
 import { count, ifKnown, size } from "./format.js";
-import { endOffsets, healthOf, recordCount } from "./partitions.js";
+import { endOffsets, healthOf, offsetCount } from "./partitions.js";
 import { refreshNow } from "./refresh.js";
 import { refreshSizes, sizeOf } from "./sizes.js";
 import { status } from "./status.js";
@@ -69,7 +69,7 @@ export function topicsView() {
       { title: "State", cell: detailCell(({ partitions }) => healthOf(partitions)) },
       countColumn("Partitions", (topic) => topic.partitions),
       countColumn("Replicas", (topic) => topic.replication_factor),
-      { title: "Records", number: true, cell: detailCell(({ partitions }) => ifKnown(recordCount(partitions), count)) },
+      { title: "Offsets", number: true, cell: detailCell(({ partitions }) => ifKnown(offsetCount(partitions), count)) },
       {
         title: "Size",
         number: true,
@@ -77,7 +77,7 @@ export function topicsView() {
         sort: (topic) => sizeOf(topic.name, topic.partitions) ?? -1,
       },
       {
-        title: "Records in per second",
+        title: "Offsets per second",
         number: true,
         cell: detailCell(({ rate }) => [ifKnown(rate.last, count), sparkline(rate)]),
       },

@@ -7,7 +7,7 @@ import { count, dateTime, duration, plural } from "./format.js";
 import { Table } from "./table.js";
 
 /** `records`: how many it holds, if that is known. */
-export async function deleteTopic(name, records) {
+export async function deleteTopic(name, offsets) {
   // Without an answer the dialog promises no way back.
   const keptMs = await call("Trash/ListTrash").then(
     (trash) => trash.retention_ms,
@@ -16,7 +16,7 @@ export async function deleteTopic(name, records) {
   openDialog({
     title: `Delete topic ${name}`,
     text: [
-      records !== undefined && `It holds ${plural(records, "record")}. `,
+      offsets !== undefined && `It holds ${offsets > 0 ? "up to " : ""}${plural(offsets, "record")}. `,
       keptMs > 0
         ? `Its clients fail at once. It can be undeleted for up to ${duration(keptMs)}, while the disks have space.`
         : "Its clients fail at once, and its records are lost for good.",

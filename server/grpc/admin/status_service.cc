@@ -102,6 +102,15 @@ void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& p
   }
 }
 
+void WriteLagCoverage(const WatchedGroups& groups, const ClusterMetadata& metadata,
+                      v1::NodeReport::LagCoverage* coverage) {
+  if (const auto topic = metadata.FindTopic(kGroupsTopic)) {
+    coverage->set_partitions(static_cast<int32_t>(topic->partitions.size()));
+  }
+  for (const int32_t partition : groups.measured_partitions) coverage->add_measured(partition);
+  coverage->set_more_groups(groups.more_groups);
+}
+
 class StatusService {
  public:
   StatusService(ServiceContext& shared, std::function<WatchedGroups()> groups)
@@ -164,6 +173,9 @@ class StatusService {
       group.set_missed_records(stats.missed_records);
       group.set_beyond_end_records(stats.beyond_end_records);
     }
+    if (request.with_groups()) {
+      WriteLagCoverage(groups, *broker_.metadata(), report->mutable_lag_coverage());
+    }
     AddTopicsAwaitingCompaction(*broker_.metadata(), *report);
     for (const MirrorProcess& process : broker_.mirrors().processes().ListRunning(broker_.DateMs()))
       WriteMirrorProcess(process, report->add_mirror_processes());
@@ -182,6 +194,7 @@ class StatusService {
       std::vector<MirrorView> mirrors;
     };
     const auto add = [report, now_ms = broker_.DateMs(), metadata = broker_.metadata()](Led all) {
+      AddTimeoutStreaks(all.transactions, *report);
       AddLongTransactions(std::move(all.transactions), *report);
       AddTroubledCleanings(all.compacted, now_ms, *report);
       AddTroubledQueues(all.queues, *report);
@@ -204,11 +217,12 @@ class StatusService {
       latch->Done();
     });
     if (broker_.metadata()->FindTopic(kTransactionsTopic) == nullptr) return latch->Done();
-    broker_.transactions().List({.max_participants = kReportedParticipants},
-                                [led, latch](Result<std::vector<TransactionDescription>> open) {
-                                  if (open.ok()) led->transactions = *std::move(open);
-                                  latch->Done();
-                                });
+    broker_.transactions().List(
+        {.max_participants = kReportedParticipants, .include_timed_out = true},
+        [led, latch](Result<std::vector<TransactionDescription>> open) {
+          if (open.ok()) led->transactions = *std::move(open);
+          latch->Done();
+        });
   }
 
   void AddTraffic(v1::NodeReport* report, Callback<> done) {

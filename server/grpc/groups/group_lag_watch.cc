@@ -51,6 +51,18 @@ std::vector<std::string> GroupsToWatch(std::vector<ListedGroup> groups) {
   return ids;
 }
 
+/// The partitions of __consumer_offsets that this node leads.
+std::vector<int32_t> CoordinatedPartitions(const Broker& broker) {
+  std::vector<int32_t> led;
+  const auto topic = broker.metadata()->FindTopic(kGroupsTopic);
+  if (topic == nullptr) return led;
+  for (const PartitionInfo& one : topic->partitions) {
+    if (broker.LeaderOf({kGroupsTopic, one.partition}) == broker.self())
+      led.push_back(one.partition);
+  }
+  return led;
+}
+
 std::set<TopicPartition> AssignedIn(const GroupDescription& description) {
   std::set<TopicPartition> assigned;
   for (const GroupDescription::Member& member : description.members) {
@@ -75,7 +87,12 @@ diagnosis::GroupLook LookOf(const GroupUnderWatch& group) {
       .epoch = description.epoch};
   const std::set<TopicPartition> assigned = AssignedIn(description);
   for (const auto& one : group.lags.partitions()) {
-    if (one.committed_offset() < 0) break;  // these come last
+    if (one.committed_offset() < 0) {  // these come last
+      if (one.has_error()) continue;
+      look.uncommitted_records +=
+          one.log_end_offset() - std::max<int64_t>(one.log_start_offset(), 0);
+      continue;
+    }
     const int64_t last_stable_offset = group.last_stable_offsets.at(look.partitions.size());
     look.partitions.push_back(
         {.topic = one.topic(),
@@ -178,7 +195,10 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
       if (stopped_) return;
       running_ = true;
     }
+    found_.measured_partitions = CoordinatedPartitions(shared_.broker);
     shared_.broker.groups().List(OnWorkers<GroupList>([self = shared_from_this()](GroupList list) {
+      self->found_.more_groups =
+          list.error != GroupError::kNone || list.groups.size() > kMaxWatchedGroups;
       self->left_ = GroupsToWatch(std::move(list.groups));
       std::reverse(self->left_.begin(), self->left_.end());
       self->Next();
@@ -206,6 +226,7 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
       self->shared_.broker.groups().Fetch(
           {.group = group->id, .where = std::nullopt},
           self->OnWorkers<FetchedOffsets>([self, group](const FetchedOffsets& fetched) {
+            if (fetched.error != GroupError::kNone) self->found_.more_groups = true;
             fetched.error == GroupError::kNone ? self->Ask(group, fetched) : self->GoOn();
           }));
     });
@@ -222,10 +243,9 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
     for (const CommittedOffset& offset : fetched.offsets) {
       if (offset.offset >= 0) add(offset.where, offset.offset);
     }
-    if (!group->lags.partitions().empty()) {
-      for (const TopicPartition& where :
-           UncommittedIn(group->description, fetched, *shared_.broker.metadata()))
-        add(where, -1);
+    for (const TopicPartition& where :
+         UncommittedIn(group->description, fetched, *shared_.broker.metadata())) {
+      add(where, -1);
     }
     CallScope scope;
     scope.deadline = AfterNow(kGroupUs);
@@ -243,10 +263,14 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
   }
 
   void Judge(const GroupUnderWatch& group) {
-    if (!group.lags.partitions().empty()) found_.lags.push_back(SumOf(group.id, group.lags));
+    const diagnosis::GroupLook look = LookOf(group);
+    if (!look.partitions.empty()) found_.lags.push_back(SumOf(group.id, group.lags));
     if (group.description.error == GroupError::kNone) {
-      auto stall = trends_.Add(LookOf(group), QuotaNowUs() / 1000);
-      if (stall && found_.stalls.size() < kMaxStalls) found_.stalls.push_back(*std::move(stall));
+      auto stall = trends_.Add(look, QuotaNowUs() / 1000);
+      // Groups that never commit are often sound, and must leave room for the others.
+      const bool is_minor = stall && stall->kind() == v1::NodeReport::GroupStall::UNCOMMITTED;
+      const size_t most = is_minor ? kMaxStalls / 2 : kMaxStalls;
+      if (stall && found_.stalls.size() < most) found_.stalls.push_back(*std::move(stall));
     }
     GoOn();
   }
@@ -257,6 +281,11 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
   }
 
   void End() {
+    // A partition that moved away during the round has not answered for all its groups.
+    const std::vector<int32_t> still_led = CoordinatedPartitions(shared_.broker);
+    std::erase_if(found_.measured_partitions, [&still_led](int32_t partition) {
+      return !std::ranges::binary_search(still_led, partition);
+    });
     const std::lock_guard lock(mutex_);
     LogNewlyMissed(groups_.lags, found_.lags);
     trends_.EndRound();

@@ -21,6 +21,8 @@ inline constexpr size_t kMaxWatchedGroups = 1'000;
 struct WatchedGroups {
   std::vector<GroupLagStats> lags;  // by name
   std::vector<v1::NodeReport::GroupStall> stalls;
+  std::vector<int32_t> measured_partitions = {};  // of __consumer_offsets
+  bool more_groups = false;                       // some groups of those partitions are left out
 };
 
 class GroupLagWatch {

@@ -167,7 +167,7 @@ class ConsoleTest(unittest.TestCase):
         for partition in (0, 1):
             self.api.call("Log/Produce", topic="far", partition=partition, records=[{"value": encoded("x" * 2**19)}])
         self.open("topics/far/groups", "far")
-        page.expect("main", "2 records · 1 MiB")
+        page.expect("main", "2 offsets · 1 MiB")
         page.expect("td", "No group reads this topic")
         self.api.call("ConsumerGroup/CommitOffsets", group="both", offsets=[{"topic": "far"}, {"topic": "late"}])
         page.expect("tr", "both no members 0 1")
@@ -464,7 +464,7 @@ class ConsoleTest(unittest.TestCase):
         self.open("", "Overview")
         page.expect("figure", "Lag, as far as known \N{EN DASH}")
         self.open("topics/orders", "orders")
-        page.expect("main", "records unknown")
+        page.expect("main", "offsets unknown")
         page.expect("main", "What the partitions without a leader hold is not known.")
 
     def test_a_user_of_a_closed_cluster_works_without_rights_on_the_cluster(self) -> None:
