@@ -1,4 +1,4 @@
-# What speaks gRPC or Protobuf is compiled by itself, with its heavy headers ready.
+# What speaks gRPC or Protobuf is compiled by itself, because its headers are heavy.
 add_library(jangada_client_grpc OBJECT
   admin/groups.cc admin/topics.cc
   consumer/group_member.cc consumer/join_stream.cc producer/conditional_writer.cc queues/receive_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc
@@ -16,8 +16,8 @@ jangada_library(jangada_client
     consumer/consumer.cc consumer/consumer_impl.cc consumer/decode_piece.cc consumer/first_topics.cc
     consumer/group_consumer.cc
     consumer/group_consumer_impl.cc consumer/group_news.cc consumer/held_partitions.cc consumer/read_ahead.cc
-    producer/batch_fit.cc producer/identity_source.cc producer/intake.cc producer/node_streams.cc producer/partition_queue.cc
-    producer/partitioner.cc producer/producer.cc producer/producer_impl.cc
+    producer/batch_fit.cc producer/failure_reporter.cc producer/identity_source.cc producer/intake.cc producer/node_streams.cc
+    producer/partition_queue.cc producer/partitioner.cc producer/producer.cc producer/producer_impl.cc
     queues/delivery_ledger.cc queues/queue_worker.cc queues/worker_session.cc
     routing/metadata.cc routing/node_ring.cc rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
     tokens/denial_watch.cc tokens/token_fetcher.cc tokens/token_keeper.cc tokens/token_lifetime.cc tokens/token_options.cc
@@ -31,7 +31,6 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
 endif()
 
-target_precompile_headers(jangada_client_grpc REUSE_FROM jangada_grpc_headers)
 jangada_cold(jangada_client_admin jangada_grpc_headers)
 
 # The command line: what can be tested without a process is a library.
@@ -104,6 +103,11 @@ jangada_library(jangada_cli_cert COLD
   SOURCES cli/cert/authority.cc cli/commands/cert_command.cc cli/cert/folder.cc
   PUBLIC jangada_cli jangada_x509
   PRIVATE nlohmann_json::nlohmann_json)
+jangada_library(jangada_cli_dev COLD
+  SOURCES cli/dev/cluster.cc cli/dev/dev_command.cc cli/dev/fault_injector.cc cli/dev/network.cc cli/dev/scratch_directory.cc
+    cli/dev/supervisor.cc cli/dev/variables.cc
+  PUBLIC jangada_cli
+  PRIVATE Boost::headers nlohmann_json::nlohmann_json)
 add_executable(jangada cli/main.cc)
-target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert jangada_cli_mirror PkgConfig::JANGADA_ABSL_SYNC ${JANGADA_ALLOCATOR})
+target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert jangada_cli_dev jangada_cli_mirror PkgConfig::JANGADA_ABSL_SYNC ${JANGADA_ALLOCATOR})
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)

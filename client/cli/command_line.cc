@@ -62,7 +62,7 @@ class Run {
   Run(const Command& root, std::vector<std::string> words)
       : root_(root), words_(std::move(words)), global_options_(OptionsOf(&globals_)) {
     // Also for words that can't be read, errors are told in the way that was asked for.
-    for (size_t i = 0; i < words_.size(); ++i) {
+    for (size_t i = 0; i < words_.size() && words_[i] != "--"; ++i) {
       const bool next = i + 1 < words_.size() && words_[i + 1] == "json";
       json_errors_ = json_errors_ || words_[i] == "--output=json" || words_[i] == "-ojson" ||
                      ((words_[i] == "-o" || words_[i] == "--output") && next);
@@ -156,7 +156,7 @@ class Run {
                           .security = *security,
                           .client_id = globals_.client_id};
     const Status status = command.run(context);
-    if (status.ok()) return kExitDone;
+    if (status.ok()) return command.exit_code ? command.exit_code() : kExitDone;
     return Fail(WithNextStep(status.error(), command, context), "");
   }
 

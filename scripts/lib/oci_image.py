@@ -45,6 +45,7 @@ def jangada_layer(programs: pathlib.Path) -> dict[str, Entry]:
     entries = {
         CONFIG: Entry((ROOT / "deploy" / "image" / "jangada.yaml").read_bytes()),
         DATA: Entry(mode=0o1777, owner=USER),  # a new volume gets this mode, and any user id may run the node
+        "/tmp": Entry(mode=0o1777),  # for `jangada dev`
         "/etc/passwd": Entry(f"jangada:x:{USER}:{USER}::{DATA}:/usr/sbin/nologin\n".encode()),
         "/etc/group": Entry(f"jangada:x:{USER}:\n".encode()),
         "/etc/nsswitch.conf": Entry(b"hosts: files dns\n"),

@@ -36,7 +36,7 @@ def code(programs: pathlib.Path, libraries: set[pathlib.Path]) -> dict[str, Entr
         entries[f"bin/{name}"] = launcher(name)
         entries[f"libexec/{name}"] = stripped(programs / name)
         entries[f"libexec/loader/{name}"] = Entry(link=f"../../lib/{loader}")
-    # `jangada node` looks for the server beside /proc/self/exe, which is the loader.
+    # `jangada node` and `jangada dev` look for the server beside /proc/self/exe, which is the loader.
     entries["lib/jangada-server"] = Entry(link="../bin/jangada-server")
     return entries
 

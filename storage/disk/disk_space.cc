@@ -39,13 +39,14 @@ bool IsEnough(int64_t free, int64_t limit, std::atomic<bool>* refuses) {
 
 }  // namespace
 
-DiskSpace::DiskSpace(const std::string& path, int64_t min_free_bytes, int64_t still_to_write)
+DiskSpace::DiskSpace(const std::string& path, int64_t min_free_bytes, int64_t still_to_write,
+                     bool takes_ballast)
     : ask_([path] { return AskDiskRoom(path); }),
       min_free_bytes_(min_free_bytes),
       refresh_ms_(kRefreshMs),
       still_to_write_(still_to_write),
       least_free_(still_to_write / kLeastFreeDivisor),
-      ballast_(std::in_place, path + "/ballast", still_to_write) {
+      ballast_(std::in_place, path + "/ballast", takes_ballast ? still_to_write : 0) {
   Refresh();
   asker_.emplace("disk-room");
   asker_->Post([this] { KeepAsking(); });

@@ -33,8 +33,9 @@ class DiskSpace {
 
   /// `min_free_bytes` 0: the smaller of 1 GiB and 5 % of the disk. `still_to_write`: what the store
   /// may have to write when it takes no more records; as much ballast lies in `path`, once Tend has
-  /// found space for it.
-  DiskSpace(const std::string& path, int64_t min_free_bytes, int64_t still_to_write);
+  /// found space for it, unless `takes_ballast` is false.
+  DiskSpace(const std::string& path, int64_t min_free_bytes, int64_t still_to_write,
+            bool takes_ballast = true);
   /// A disk that needs no sparing: it is asked each time, and has no ballast.
   DiskSpace(AskRoom ask, int64_t min_free_bytes);
 

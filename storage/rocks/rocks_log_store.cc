@@ -149,8 +149,8 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
     TRY_ASSIGN(whole, ManifestReaches(options.path + "/db", mark->manifest()));
   }
   TRY(CheckKnown(options, {is_new ? 0 : mark->noted(), whole}));
-  auto space =
-      std::make_shared<DiskSpace>(options.path, options.min_free_bytes, StillToWrite(options));
+  auto space = std::make_shared<DiskSpace>(options.path, options.min_free_bytes,
+                                           StillToWrite(options), options.reserves_space);
   options.release_space = [weak = std::weak_ptr(space)](int64_t bytes) {
     const std::shared_ptr<DiskSpace> alive = weak.lock();
     return alive && alive->ReleaseBallast(bytes);

@@ -14,11 +14,14 @@ import tempfile
 import time
 import unittest
 
+from tests.docs import topic_with_holes as holes
 from tests.docs import workshop
 from tests.docs.workshop import harness, python_clients
+from tests.fixture.dev_run import FAULTS, DevRun
 
 EXAMPLES = workshop.ROOT / "docs" / "examples"
 COUNT, PER_SECOND = 1500, 400
+UNDER_FAULTS = ("--nodes", "3", "--faults", "all", "--seed", "7", "--")
 CHANCE = random.Random(1)
 KILL_AFTER = 300  # payments that were read
 KILL_ROUNDS = int(os.environ.get("KILL_ROUNDS", "1"))  # more make a long run of the mixed group
@@ -109,10 +112,45 @@ class ExamplesTest(unittest.TestCase):
         self.payments_flow("python")
 
     def test_the_manuals_test_under_faults_passes(self):
-        environment = dict(os.environ, PATH=f"{os.environ['JANGADA_BIN']}:{os.environ['PATH']}")
-        printed = workshop.run(EXAMPLES / "test_under_faults.sh", self.folder / "cpp", harness.free_offset(3),
-                               cwd=workshop.ROOT, env=environment)
-        self.assertIn("passed: 18000 orders", printed)
+        with DevRun(*UNDER_FAULTS, EXAMPLES / "test_under_faults.sh", self.folder / "cpp") as run:
+            self.assertEqual(run.process.wait(900), 0, run.output())
+            self.assertIn("passed: 18000 orders", run.output())
+
+    def test_under_the_same_faults_the_naive_program_books_twice_and_the_right_one_does_not(self):
+        program = self.program("cpp", "book_payments")
+        with DevRun(*UNDER_FAULTS, *program, "naive", "600") as naive:
+            self.assertEqual(naive.process.wait(900), 1, naive.output())
+            self.assertIn("was booked twice", naive.output())
+            met = naive.faults()
+        with DevRun(*UNDER_FAULTS, *program, "right", "3600") as right:
+            def has_met_all():
+                self.assertIsNone(right.process.poll(), right.output())
+                over = right.faults()[:-1]
+                return set(over) == FAULTS and len(over) >= len(met)
+            harness.wait_until(has_met_all, 900, "every kind of fault")
+            right.process.terminate()
+            self.assertEqual(right.process.wait(600), 0, right.output())
+            self.assertRegex(right.output(), r"passed: [1-9]\d* payments")
+            self.assertEqual(right.faults()[:len(met)], met)
+
+    def test_the_cpp_readers_get_through_transactions_compaction_and_tombstones(self):
+        with harness.Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
+            for topic in ("payments", "orders"):
+                holes.fill(cluster, topic)
+            for name, *words in (["payments_consumer", holes.RECORDS], ["bill_orders"], ["hello"]):
+                self.assertEqual(holes.read_with(*self.program("cpp", name), cluster.addresses(), *words), holes.PAYMENTS)
+            cluster.run("topic", "create", "ledger")
+            for name, *words in (["payments_settler"], ["payments_worker", "a"]):
+                self.addCleanup(Reader([*self.program("cpp", name), cluster.addresses(), *words], self.folder, name).end)
+            harness.wait_until(lambda: cluster.run("consume", "ledger").count(holes.PAYMENTS[-1]) == 2, 60, "both programs", 0.2)
+            self.assertCountEqual(holes.payments_in(cluster.run("consume", "ledger")), holes.PAYMENTS * 2)
+
+    def test_send_orders_fails_with_a_warning_on_stderr_where_its_topic_is_missing(self):
+        with harness.Cluster(nodes=1, settings=["shards=1"]) as cluster:
+            ended = subprocess.run([*self.program("cpp", "send_orders"), cluster.addresses()], input="ana 1 fig\n",
+                                   capture_output=True, text=True, timeout=120)
+        self.assertEqual(ended.returncode, 1)
+        self.assertIn("jangada: warning: a record without a callback has failed for topic 'orders'", ended.stderr)
 
     def test_the_notifier_accepts_payments_and_rejects_one_without_an_account(self):
         with harness.Cluster(nodes=1, settings=["shards=1", "groups.partitions=1"]) as cluster:

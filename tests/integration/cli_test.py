@@ -8,6 +8,7 @@ import unittest
 
 from tests.integration.cli_backup import BackupCommandsTest
 from tests.integration.cli_cluster_wide import ClusterWideCommandsTest
+from tests.integration.cli_dev import DevCommandTest
 from tests.integration.cli_harness import PRINTED, SHAPES
 from tests.integration.cli_login import LoginCommandsTest
 from tests.integration.cli_mirror import MirrorCommandsTest

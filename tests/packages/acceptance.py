@@ -295,6 +295,7 @@ class ImageTest(unittest.TestCase):
             jangada = ["nsenter", "--target", server, "--net", "--mount", "--pid", *inside, "/usr/bin/jangada"]
             run(*jangada, "produce", "events", "--create", "--value", "boxed")
             self.assertEqual(run(*jangada, "consume", "events"), "boxed\n")
+            self.assertIn("is ready", run(*jangada, "dev", "--", "/usr/bin/jangada", "wait", "--ready"))
         finally:
             run("kill", "-TERM", server)
         self.assertEqual(container.wait(60), 0)

@@ -46,9 +46,7 @@ Result<Options> Parse(const std::string& text, ToText to_text) {
 
 /// Asks the jangada-server that was installed with this program.
 Result<Options> EffectiveOptions(const std::filesystem::path& file) {
-  std::error_code ignored;
-  const std::filesystem::path server =
-      std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("jangada-server");
+  const std::filesystem::path server = ServerProgram();
   const Result<std::string> printed = RunProgram({server, "--config", file, "--print-config"});
   if (printed.ok()) return Parse(*printed, AsScalar);
   return Error{printed.error().code,

@@ -98,6 +98,12 @@ Result<std::string> RunProgram(std::vector<std::string> words) {
                printed.empty() ? words[0] + " failed" : printed.substr(0, printed.find('\n'))};
 }
 
+std::filesystem::path ServerProgram() {
+  std::error_code ignored;
+  return std::filesystem::read_symlink("/proc/self/exe", ignored)
+      .replace_filename("jangada-server");
+}
+
 Error FileError(const std::string& what, const std::filesystem::path& path) {
   const int error = errno;
   const bool needs_root = error == EACCES || error == EPERM;

@@ -15,6 +15,9 @@ namespace jangada::client {
 /// kFailedPrecondition: it failed, and the message is the first line that it printed.
 Result<std::string> RunProgram(std::vector<std::string> words);
 
+/// The jangada-server that was installed with this program.
+std::filesystem::path ServerProgram();
+
 /// "cannot `what` `path`: ...", with the reason that errno holds.
 Error FileError(const std::string& what, const std::filesystem::path& path);
 

@@ -245,19 +245,32 @@ Status Assign(const Option& option, const std::string& text) {
 
 Status ParseArguments(const std::string& path, const std::vector<Option>& arguments,
                       const std::vector<Option>& options, const std::vector<std::string>& words) {
+  const bool takes_program = !arguments.empty() && arguments.back().after_dashes;
+  std::vector<std::string> split = Split(options, words);
+  // CLI11 must not see a program's words: it would take "[a,b]" for a list.
+  if (const auto dashes = std::ranges::find(split, "--"); takes_program && dashes != split.end()) {
+    const std::vector<std::string> program(dashes + 1, split.end());
+    if (program.empty()) return Invalid(arguments.back().names + " is missing after '--'");
+    TRY(Assign(arguments.back(), program));
+    split.erase(dashes, split.end());
+  }
   CLI::App app;
   app.set_help_flag();
   app.allow_extras();
   std::vector<Given> all;
-  for (const Option& argument : arguments) all.push_back(Declare(&app, argument));
+  for (const Option& argument : arguments) {
+    if (!argument.after_dashes) all.push_back(Declare(&app, argument));
+  }
   for (const Option& option : options) all.push_back(Declare(&app, option));
   try {
-    const std::vector<std::string> split = Split(options, words);
     app.parse(std::vector<std::string>(split.rbegin(), split.rend()));
   } catch (const CLI::ParseError& error) {
-    return Unreadable(options, words, error.what());
+    return Unreadable(options, split, error.what());
   }
   for (const std::string& word : app.remaining()) {
+    if (takes_program && !word.starts_with('-')) {
+      return Invalid("put '--' before the command to run: jangada " + path + " -- " + word);
+    }
     if (word != "--") return Unexpected(path, arguments, options, word);
   }
   for (const auto& [option, parsed] : all) {

@@ -47,6 +47,8 @@ struct Option {
   Completion completion = Completion::kNothing;
   /// An empty value, as from a shell variable that is not set, would widen what the command does.
   bool refuses_empty = false;
+  /// Of a last argument: it is another program's command line, and takes all words after "--".
+  bool after_dashes = false;
 };
 
 struct Example {
@@ -70,6 +72,8 @@ struct Command {
   bool anonymous = false;              // it needs no password or token, and gets none
   std::function<Status(const Context&)> run = nullptr;  // of a group: nothing
   std::vector<Command> commands = {};                   // of a group
+  /// After `run` has succeeded, for a command that passes on another program's. Unset: 0.
+  std::function<int()> exit_code = nullptr;
 
   bool is_group() const { return !run; }
   /// Ours, not for people.

@@ -105,14 +105,19 @@ std::string Wrapped(const std::string& text, size_t indent, size_t width) {
 std::string UsageOf(const Command& command, const std::string& path) {
   std::string usage = path.empty() ? "jangada" : "jangada " + path;
   if (command.is_group()) return usage + " COMMAND ...";
+  std::string last;
   for (const Option& argument : command.arguments) {
     const std::string name = argument.names + (IsList(argument) ? "..." : "");
-    usage += argument.required ? " " + name : " [" + name + "]";
+    if (argument.after_dashes) {
+      last = " [-- " + name + "]";
+    } else {
+      usage += argument.required ? " " + name : " [" + name + "]";
+    }
   }
   for (const Option& option : command.options) {
     if (option.required) usage += " " + Shown(option);
   }
-  return usage + " [options]";
+  return usage + " [options]" + last;
 }
 
 std::string HelpOf(const Command& command, const std::string& path,

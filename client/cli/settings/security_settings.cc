@@ -46,12 +46,6 @@ constexpr SecuritySetting kSettings[] = {
     {"tls", &SecuritySettings::tls, "MODE", false, "Use TLS, which --user and --tls-* imply"},
 };
 
-std::string VariableOf(const SecuritySetting& setting) {
-  std::string name = std::string("JANGADA_") + setting.key;
-  for (char& c : name) c = static_cast<char>(std::toupper(c));
-  return name;
-}
-
 SecuritySettings WithFilesOfFolder(SecuritySettings settings) {
   if (settings.tls_dir.empty()) return settings;
   if (settings.tls_ca.empty()) settings.tls_ca = settings.tls_dir + "/ca.crt";
@@ -81,6 +75,12 @@ void DropOtherIdentity(const SecuritySettings& chosen, SecuritySettings* source)
 }  // namespace
 
 std::span<const SecuritySetting> AllSecuritySettings() { return kSettings; }
+
+std::string VariableOf(const SecuritySetting& setting) {
+  std::string name = std::string("JANGADA_") + setting.key;
+  for (char& c : name) c = static_cast<char>(std::toupper(c));
+  return name;
+}
 
 std::vector<Option> OptionsOf(SecuritySettings* values) {
   std::vector<Option> options;

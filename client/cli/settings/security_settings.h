@@ -20,6 +20,8 @@ struct SecuritySetting {
   const char* help;
 };
 std::span<const SecuritySetting> AllSecuritySettings();
+/// "JANGADA_TLS_CA"
+std::string VariableOf(const SecuritySetting& setting);
 
 std::vector<Option> OptionsOf(SecuritySettings* values);
 

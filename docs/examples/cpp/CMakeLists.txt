@@ -5,7 +5,7 @@ project(payments CXX)
 
 find_package(jangada 0.1 REQUIRED)
 
-foreach(program hello send_orders bill_orders
+foreach(program hello send_orders bill_orders book_payments
     payments_producer payments_consumer payments_settler payments_worker payments_notifier)
   add_executable(${program} ${program}.cc)
   target_link_libraries(${program} PRIVATE jangada::client)

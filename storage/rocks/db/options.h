@@ -27,6 +27,8 @@ struct RocksOptions {
   /// Below this much free space no produce is accepted. 0: the smaller of 1 GiB and 5 % of the
   /// disk.
   int64_t min_free_bytes = 0;
+  /// False: the store takes no ballast, and RocksDB does not preallocate its files.
+  bool reserves_space = true;
   /// Of entries in memory before they are written out a second time. On a small disk both are
   /// smaller.
   size_t write_buffer_bytes = 32 << 20;

@@ -126,6 +126,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new, con
   db.max_total_wal_size = 4 * options.write_buffer_bytes;
   db.max_manifest_file_size = options.compaction_step_bytes / kManifestsInStep;
   db.manifest_preallocation_size = kManifestAhead;
+  db.allow_fallocate = options.reserves_space;
   db.info_log = NewRocksLogger();
   db.keep_log_file_num = 1;  // of those that older programs have left
   db.stats_dump_period_sec = 0;
