@@ -122,6 +122,12 @@ class Broker {
     const std::optional<KnownLeader> known = KnownLeaderOf(where);
     return known ? std::optional(known->node) : std::nullopt;
   }
+  /// KnownLeaderOf, or during a change of leaders the last one, with its own epoch. Only for
+  /// Kafka's clients: all of them retry at a former leader, but some fail a write when they are
+  /// told of none.
+  virtual std::optional<KnownLeader> RecentLeaderOf(const TopicPartition& where) const {
+    return KnownLeaderOf(where);
+  }
   virtual std::optional<NodeId> ControllerLeader() const = 0;
   /// The same if this node hears of it. One that is cut off from the others remembers the leader,
   /// and much else that may be old.

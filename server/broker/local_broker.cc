@@ -19,6 +19,12 @@ Error NoLeader(const TopicPartition& where) {
                                        where.topic + "\" has no leader; retry"};
 }
 
+std::optional<KnownLeader> AsKnownLeader(const std::optional<LeaderHint>& hint) {
+  if (!hint) return std::nullopt;
+  return KnownLeader{
+      .node = hint->leader, .epoch = static_cast<int32_t>(hint->term), .lagging = hint->lagging};
+}
+
 PartitionView ViewOfController(const raft::RaftStatus& status, NodeId self) {
   PartitionView view{.group = kControllerGroup,
                      .leader = self,
@@ -334,11 +340,12 @@ void LocalBroker::AnswerPeer(const PeerCall& call, Callback<Result<Bytes>> reply
 
 std::optional<KnownLeader> LocalBroker::KnownLeaderOf(const TopicPartition& where) const {
   const Result<GroupId> group = GroupOf(where);
-  if (!group.ok()) return std::nullopt;
-  const auto hint = leaders_.Find(*group);
-  if (!hint) return std::nullopt;
-  return KnownLeader{
-      .node = hint->leader, .epoch = static_cast<int32_t>(hint->term), .lagging = hint->lagging};
+  return group.ok() ? AsKnownLeader(leaders_.Find(*group)) : std::nullopt;
+}
+
+std::optional<KnownLeader> LocalBroker::RecentLeaderOf(const TopicPartition& where) const {
+  const Result<GroupId> group = GroupOf(where);
+  return group.ok() ? AsKnownLeader(leaders_.FindRecent(*group)) : std::nullopt;
 }
 
 std::optional<NodeId> LocalBroker::ControllerLeader() const {

@@ -76,6 +76,7 @@ class LocalBroker final : public Broker {
   void AnswerPeer(const PeerCall& call, Callback<Result<Bytes>> reply);
 
   std::optional<KnownLeader> KnownLeaderOf(const TopicPartition& where) const override;
+  std::optional<KnownLeader> RecentLeaderOf(const TopicPartition& where) const override;
   std::optional<NodeId> ControllerLeader() const override;
   std::vector<NodeId> LiveNodes() const override;
   std::map<NodeId, NodeView> Nodes() const override;

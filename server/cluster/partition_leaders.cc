@@ -40,6 +40,7 @@ void PartitionLeaders::ForgetNode(NodeId node) {
   for (auto& [group, line] : lines_) {
     if (line.leader == node) SetLocked(group, &line, {std::nullopt, line.term});
   }
+  std::erase_if(former_, [node](const auto& one) { return one.second.hint.leader == node; });
 }
 
 void PartitionLeaders::EraseDeleted(const ClusterMetadata& metadata) {
@@ -51,6 +52,7 @@ void PartitionLeaders::EraseDeleted(const ClusterMetadata& metadata) {
            metadata.FindGroup(group) == nullptr;
   });
   std::erase_if(with_lag_, [this](GroupId group) { return !lines_.contains(group); });
+  std::erase_if(former_, [this](const auto& one) { return !lines_.contains(one.first); });
   swept_version_ = metadata.version;
   swept_lines_ = lines_.size();
 }
@@ -60,6 +62,16 @@ std::optional<LeaderHint> PartitionLeaders::Find(GroupId group) const {
   const auto found = lines_.find(group);
   if (found == lines_.end() || !found->second.leader) return std::nullopt;
   return HintOf(group, found->second);
+}
+
+std::optional<LeaderHint> PartitionLeaders::FindRecent(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = lines_.find(group);
+  if (found != lines_.end() && found->second.leader) return HintOf(group, found->second);
+  const auto former = former_.find(group);
+  if (former == former_.end() || now_us_() - former->second.ended_us >= kRecentUs)
+    return std::nullopt;
+  return former->second.hint;
 }
 
 std::vector<LeaderHint> PartitionLeaders::LedBy(NodeId node) const {
@@ -92,6 +104,8 @@ void PartitionLeaders::LearnLocked(const LeaderHint& hint) {
 }
 
 void PartitionLeaders::SetLocked(GroupId group, Line* line, Line next) {
+  if (line->leader && !next.leader) former_[group] = {HintOf(group, *line), now_us_()};
+  if (!line->leader && next.leader) former_.erase(group);
   if (!line->lagging.empty()) with_lag_.erase(group);
   if (!next.lagging.empty()) with_lag_.insert(group);
   if (line->leader != next.leader || line->term != next.term) ++changes_;

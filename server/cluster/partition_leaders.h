@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -19,6 +21,13 @@ struct ClusterMetadata;
 
 class PartitionLeaders {
  public:
+  /// For how long FindRecent remembers a leader that has no successor yet.
+  static constexpr int64_t kRecentUs = 3'000'000;
+
+  /// `now_us` is a monotonic clock for any thread. Only FindRecent depends on it.
+  explicit PartitionLeaders(std::function<int64_t()> now_us = [] { return int64_t{0}; })
+      : now_us_(std::move(now_us)) {}
+
   /// News of one leader. An older term than the known one is ignored.
   void Learn(const LeaderHint& hint);
   /// Everything that `status.from` leads, if status.full: what else it was believed to lead, it
@@ -34,6 +43,8 @@ class PartitionLeaders {
   void EraseDeleted(const ClusterMetadata& metadata);
 
   std::optional<LeaderHint> Find(GroupId group) const;
+  /// The same, or else the leader of a moment ago with its own term, unless its process is gone.
+  std::optional<LeaderHint> FindRecent(GroupId group) const;
   /// Every known leadership of `node`.
   std::vector<LeaderHint> LedBy(NodeId node) const;
   /// The groups whose leaders report `node` as lagging.
@@ -47,14 +58,20 @@ class PartitionLeaders {
     raft::Term term = 0;
     std::vector<NodeId> lagging = {};  // followers, as the leader told
   };
+  struct FormerLeader {
+    LeaderHint hint;
+    int64_t ended_us = 0;
+  };
 
   void LearnLocked(const LeaderHint& hint);
   void SetLocked(GroupId group, Line* line, Line next);
   static LeaderHint HintOf(GroupId group, const Line& line);
 
+  const std::function<int64_t()> now_us_;
   mutable std::mutex mutex_;
   std::unordered_map<GroupId, Line> lines_;
-  std::set<GroupId> with_lag_;  // the lines that name a lagging follower
+  std::unordered_map<GroupId, FormerLeader> former_;  // of lines without a leader
+  std::set<GroupId> with_lag_;                        // the lines that name a lagging follower
   uint64_t changes_ = 0;
   uint64_t swept_version_ = 0;  // of the metadata, at the last EraseDeleted
   size_t swept_lines_ = 0;      // that it left

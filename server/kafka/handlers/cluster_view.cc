@@ -96,7 +96,7 @@ int32_t ClusterView::ControllerId() const {
 
 PartitionLine ClusterView::Describe(const TopicInfo& topic, const PartitionInfo& partition) const {
   PartitionLine line;
-  const auto leader = broker_.KnownLeaderOf({topic.name, partition.partition});
+  const auto leader = broker_.RecentLeaderOf({topic.name, partition.partition});
   const bool led = leader && IsReachable(leader->node);
   const auto lags = [&leader](NodeId node) {
     return std::find(leader->lagging.begin(), leader->lagging.end(), node) != leader->lagging.end();

@@ -31,6 +31,20 @@ TEST(PartitionLeaders, ALeaderOfTheSameTermIsForgottenOnlyUnderItsOwnName) {
   EXPECT_FALSE(table.Find(kGroup));
 }
 
+TEST(PartitionLeaders, FurtherElectionsDoNotProlongTheMemoryOfTheLastLeader) {
+  int64_t now_us = 0;
+  PartitionLeaders table([&now_us] { return now_us; });
+  table.Learn(LeaderHint{.group = kGroup, .leader = kTwo, .term = 5});
+  table.Forget(kGroup, 6, kOne);
+  now_us += PartitionLeaders::kRecentUs - 1;
+  table.Forget(kGroup, 7, kOne);
+  ASSERT_TRUE(table.FindRecent(kGroup));
+  EXPECT_EQ(table.FindRecent(kGroup)->leader, kTwo);
+  EXPECT_EQ(table.FindRecent(kGroup)->term, 5U);
+  ++now_us;
+  EXPECT_FALSE(table.FindRecent(kGroup));
+}
+
 TEST(PartitionLeaders, ALagIsKnownAsLongAsItsLeaderReportsIt) {
   PartitionLeaders table;
   table.Learn(LeaderHint{.group = kGroup, .leader = kOne, .term = 5, .lagging = {kTwo}});
