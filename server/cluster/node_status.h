@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,10 @@ struct NodeCondition {
   int64_t disk_stalled_ms = 0;
   std::string commit = {};  // of its program; empty: an older program does not say
   bool has_bucket = false;  // programs below kBucketStatusFeatureLevel do not say
+  /// How often its link stalled in the last minute (server/node/peers/link_watch.h). nullopt: it
+  /// does not know, or is no measure for other nodes.
+  std::optional<uint32_t> link_stalls = {};
+  bool bad_link = false;  // it wants to lead only what no other node can
   friend bool operator==(const NodeCondition&, const NodeCondition&) = default;
 };
 

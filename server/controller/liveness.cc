@@ -40,6 +40,11 @@ bool Liveness::MayLead(NodeId node, int64_t now_us) const {
   return condition.accepts_produce && condition.disk_stalled_ms == 0;
 }
 
+bool Liveness::HasBadLink(NodeId node) const {
+  const auto it = signs_.find(node);
+  return it != signs_.end() && it->second.condition.bad_link;
+}
+
 std::optional<bool> Liveness::HasBucket(NodeId node) const {
   const auto it = signs_.find(node);
   if (it == signs_.end() || it->second.condition.feature_level < kBucketStatusFeatureLevel) {

@@ -33,6 +33,8 @@ class Liveness {
   bool IsFit(NodeId node, int64_t now_us) const;
   /// Fit, and with a disk that works and has room for produced records: fit to lead.
   bool MayLead(NodeId node, int64_t now_us) const;
+  /// It has said so. It should then lead only what no other node can.
+  bool HasBadLink(NodeId node) const;
   /// Whether it has said that it has a bucket. nullopt: it is not heard, or its program does not
   /// say.
   std::optional<bool> HasBucket(NodeId node) const;

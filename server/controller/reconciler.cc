@@ -303,7 +303,8 @@ void Reconciler::Impl::ReturnLeaderships() {
     const PartitionInfo* partition = metadata->FindGroup(group);
     if (partition == nullptr || unsettled.contains(group) || busy.contains(group)) continue;
     const NodeId preferred = partition->replicas.front();
-    // It would hand the partition on again: see Drain::HandOverWithoutBucket.
+    // It would hand the partition on again: see Drain::HandOverIfUnfit.
+    if (context.liveness.HasBadLink(preferred)) continue;
     if (options.has_bucket && metadata->backup && context.liveness.HasBucket(preferred) == false) {
       continue;
     }

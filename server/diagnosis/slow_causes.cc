@@ -110,7 +110,7 @@ constexpr Wording kResending = {
     "packets_lost", "the network of {nodes} has lost packets",
     "{value} of the TCP segments that {its machine sends|their machines send} are sent again",
     "look for errors and drops at the interface (ip -s link), and for a full link; if only one "
-    "node's link is bad, drain that node",
+    "node's link is bad and it still leads, drain that node",
     Permille};
 constexpr Wording kLosingLarge = {"large_packets_lost",
                                   "the network {where} has lost large packets",
@@ -128,11 +128,29 @@ constexpr Wording kNarrow = {"link_narrow", "the network {where} has been slow f
                              "10 KiB there and back take {value}",
                              "look for a limit of the bandwidth, other traffic or lost packets",
                              Millis};
-constexpr Wording kErratic = {"link_erratic", "the network {where} is erratic",
-                              "{value} of the round trips are late",
-                              "look for lost packets (ip -s link), and for bursts of other "
-                              "traffic; if only one node's link is bad, drain that node",
-                              Percent};
+constexpr Wording kErratic = {
+    "link_erratic", "the network {where} is erratic", "{value} of the round trips are late",
+    "look for lost packets (ip -s link), and for bursts of other "
+    "traffic; if only one node's link is bad and it still leads, drain that node",
+    Percent};
+
+/// A notice, since it is the remedy and outlasts the fault. The fault has its own line.
+void AddAvoidedLeaders(const Assessment& all, CauseList& causes) {
+  Finding avoided{
+      .kind = "leadership_avoided",
+      .severity = v1::Cause::NOTICE,
+      .what = "{nodes} {has|have} avoided leading",
+      .impact = "{its|their} round trips to the other nodes kept stalling, so those lead instead",
+      .next =
+          "look for lost packets (ip -s link), a full link or pauses of the machine; leadership "
+          "returns within five minutes of the repair"};
+  for (const auto& [id, node] : all.nodes) {
+    if (node.state == NodeState::kDown || !node.condition->has_bad_link_for_ms()) continue;
+    avoided.nodes.insert(id);
+    avoided.for_ms = std::max(avoided.for_ms, node.condition->bad_link_for_ms());
+  }
+  if (!avoided.nodes.empty()) causes.Add(avoided);
+}
 
 }  // namespace
 
@@ -147,6 +165,7 @@ void FindSlowCauses(const Assessment& all, CauseList& causes) {
   AddSlowNodes(kSlowReads, all.slow.slow_reads, causes);
   AddSlowNodes(kOverloaded, all.slow.overloaded, causes);
   AddSlowNodes(kPausing, all.slow.pausing, causes);
+  AddAvoidedLeaders(all, causes);
   // Packets to a node that is away are sent again too.
   if (all.CountTakingPart() == all.nodes.size() && all.broken_links.empty()) {
     AddSlowNodes(kResending, all.slow.resending, causes);

@@ -47,6 +47,8 @@ void AddNode(const NodeStats& stats, Families& out) {
       .Add(Number(stats.ready));
   Gauge(out, "jangada_draining", "1 while the node is being stopped.")
       .Add(Number(stats.condition.draining));
+  Gauge(out, "jangada_bad_link", "1 while the node avoids leading because its link keeps stalling.")
+      .Add(Number(stats.condition.bad_link));
   Gauge(out, "jangada_uptime_seconds", "Time since the node's process began.")
       .Add(stats.uptime_seconds);
   Gauge(out, "jangada_clock_ahead_seconds",

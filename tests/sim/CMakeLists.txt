@@ -50,8 +50,8 @@ foreach(seed 9072 2700058 2701031 81234750)
   jangada_command_test(sim_seed_${seed}_test COMMAND sim --seed ${seed} LABELS slow)
 endforeach()
 
-# What slow disks and links cost a record, and whom a node admits while it only learns the controller's log.
-jangada_test(sim_tests SOURCES learner_test.cc pace_test.cc LIBS jangada_sim LABELS slow)
+# What slow disks and links cost a record, who leads, and whom a node admits while it only learns the controller's log.
+jangada_test(sim_tests SOURCES leadership_test.cc learner_test.cc pace_test.cc LIBS jangada_sim LABELS slow)
 
 # What clients saw is a history that another judge can read: nothing that the simulator knows beside it is needed.
 jangada_command_test(sim_history_test LABELS slow COMMAND bash -c

@@ -13,7 +13,12 @@ const LinkWeather& SimNetwork::WeatherOf(NodeId from, NodeId to) const {
 
 int64_t SimNetwork::DelayOf(NodeId from, NodeId to) {
   const LinkWeather& weather = WeatherOf(from, to);
-  return static_cast<int64_t>(random_.Between(static_cast<uint64_t>(weather.min_delay_us),
+  constexpr int64_t kResendUs = 200'000;
+  int64_t pauses_us = 0;
+  for (int i = 0; i < weather.most_resends && Chance(weather.resent); ++i)
+    pauses_us += kResendUs << i;
+  return pauses_us +
+         static_cast<int64_t>(random_.Between(static_cast<uint64_t>(weather.min_delay_us),
                                               static_cast<uint64_t>(weather.max_delay_us)));
 }
 

@@ -36,6 +36,9 @@ struct LinkWeather {
   uint32_t late = 0;  // so much later that others overtake it
   /// Of 10,000 frames: the stream breaks there.
   uint32_t broken = 0;
+  /// Of 10,000 packets: TCP sends them again, after a pause that doubles with each try.
+  uint32_t resent = 0;
+  int most_resends = 3;
 };
 
 class SimNetwork {

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "server/peer/echo.h"
 #include "server/replication/checkpoint_state.h"
 #include "tests/storage/mem_scratch.h"
 
@@ -197,8 +198,24 @@ bool SimNode::Start() {
       server::kafka::KafkaOptions{.now_us = [this] { return clock_.NowUs(); },
                                   .auto_create_topics = false});
   observer_.OnStarted(*this);
-  shards_.front()->Post([services = process.services.get()] { services->Open(); });
+  shards_.front()->Post([this] {
+    services().Open();
+    KeepSendingEchoes();
+  });
   return true;
+}
+
+void SimNode::KeepSendingEchoes() {
+  constexpr int64_t kEveryUs = 1'000'000;
+  constexpr int64_t kTimeoutUs = 3'000'000;
+  for (const NodeId peer : broker().LiveNodes()) {
+    if (peer == id()) continue;
+    process_->network->Call(peer, {server::kEchoMethod, Bytes()}, kTimeoutUs,
+                            [this, peer, sent_us = clock_.NowUs()](const Result<Bytes>& answer) {
+                              services().OnEcho({peer, sent_us, clock_.NowUs(), answer.ok()});
+                            });
+  }
+  shards_.front()->After(kEveryUs, [this] { KeepSendingEchoes(); });
 }
 
 void SimNode::Crash(bool power) {

@@ -118,6 +118,8 @@ class SimNode {
   struct Process;
 
   int64_t Jitter(int64_t low_us, int64_t high_us);
+  /// Once a second, as NodeReporter and LocalSampler do in a real node.
+  void KeepSendingEchoes();
   void OnFatal(const Error& error);
   void EndProcess(bool power);
   /// Runs what the log syncer has before it, as far as the crash lets it.

@@ -7,6 +7,7 @@
 #include "server/cluster/feature_level.h"
 #include "storage/record_batch/record_batch.h"
 #include "tests/seeds.h"
+#include "tests/sim/default_nodes.h"
 #include "tests/sim/finalization.h"
 #include "tests/sim/last_copy_writer.h"
 
@@ -19,21 +20,6 @@ constexpr int64_t kSyncUs = 20 * kMs;
 constexpr int64_t kSlackUs = 6 * kMs;
 constexpr int64_t kRunUs = 2 * kSecond;
 constexpr int32_t kPartitions = 9;
-
-Swarm DefaultNodes() {
-  for (uint64_t seed = 0;; ++seed) {
-    Swarm swarm = MakeSwarm(seed, /*faults=*/false);
-    if (swarm.nodes != 3 || swarm.seed_nodes != 3 || swarm.replaced != 0) continue;
-    swarm.checks_logs = false;
-    swarm.config.raft = server::Config().raft;
-    swarm.config.storage.checkpoint_bytes = server::Config().storage.checkpoint_bytes;
-    swarm.config.storage.cache_bytes = 64 << 20;
-    swarm.base = {};
-    swarm.call_jitter_us = 0;
-    swarm.weather = {.min_delay_us = kRoundTripUs / 2, .max_delay_us = kRoundTripUs / 2};
-    return swarm;
-  }
-}
 
 class PaceTest : public testing::Test, public Judge {
  protected:
@@ -144,7 +130,7 @@ class PaceTest : public testing::Test, public Judge {
   Reached reached_;
   World world_{TestSeed(1)};
   Random random_{TestSeed(1)};
-  const Swarm swarm_ = DefaultNodes();
+  const Swarm swarm_ = DefaultNodes(kRoundTripUs);
   std::list<Producer> producers_;
   Cluster cluster_{world_, swarm_, *this, reached_};
   LastCopyWriter driver_{cluster_, Random(TestSeed(1))};

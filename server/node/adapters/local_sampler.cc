@@ -68,9 +68,10 @@ VitalSigns::Counters LocalSampler::CountVitals() const {
 void LocalSampler::SendEcho(const VitalSigns::Echo& echo, Callback<int64_t, int64_t> done) const {
   context_.transport.Echo(
       echo.peer, echo.is_large, VitalSigns::kEchoTimeoutUs,
-      [this, sent_us = NowUs(), done = std::move(done)](const Result<Bytes>& answer) mutable {
-        if (!answer.ok() && answer.error().code != ErrorCode::kTimeout) return;
+      [this, echo, sent_us = NowUs(), done = std::move(done)](const Result<Bytes>& answer) mutable {
         const int64_t now_us = NowUs();
+        if (!echo.is_large) context_.on_small_echo({echo.peer, sent_us, now_us, answer.ok()});
+        if (!answer.ok() && answer.error().code != ErrorCode::kTimeout) return;
         done((now_us - began_us_) / 1000,
              answer.ok() ? now_us - sent_us : VitalSigns::kEchoTimeoutUs);
       });

@@ -1,6 +1,7 @@
 // The NodeSampler of a real node: reads the counters of its store, its transport and its shards.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "base/shard.h"
@@ -8,6 +9,7 @@
 #include "server/net/tls_context.h"
 #include "server/node/checks/self_check.h"
 #include "server/node/identity/saved_identity.h"
+#include "server/node/peers/link_watch.h"
 #include "server/node/upkeep/upkeep.h"
 #include "server/peer/peer_transport.h"
 #include "server/reports/node_reporter.h"
@@ -28,6 +30,7 @@ class LocalSampler final : public NodeSampler {
     const TlsContext* tls;  // null without TLS
     const SelfCheck& self_check;
     size_t processors = 1;
+    std::function<void(const LinkWatch::Echo&)> on_small_echo;  // on any thread
   };
 
   /// REQUIRES: the node has not begun to look for its cluster.

@@ -33,9 +33,9 @@ class Drain {
   /// A node that stops stays drained.
   void Set(bool drained);
   /// A leader without a bucket uploads nothing, and cannot serve tiered records. So such a node
-  /// hands its groups to nodes that have one, if the cluster has a backup. Call it about once a
-  /// second.
-  void HandOverWithoutBucket();
+  /// hands its groups to nodes that have one, if the cluster has a backup. A node with a bad link
+  /// hands them to nodes with a good one. Call it about once a second.
+  void HandOverIfUnfit();
   /// May the node stop now?
   void Check(Callback<Result<StopVerdict>> done);
   /// Drains for good. `done` once the other nodes can go on alone, as far as waiting helps, or
@@ -43,10 +43,11 @@ class Drain {
   void BeforeStop(Callback<> done);
 
  private:
+  /// The live nodes that are to get no leadership.
+  std::vector<NodeId> UnfitNodes(bool avoid_bad_links) const;
   /// `done` gets the number of groups that are still led here though another node could.
-  void HandOver(bool try_now, Callback<size_t> done);
   void HandOver(bool try_now, std::vector<NodeId> unfit, Callback<size_t> done);
-  void KeepHandingOver();
+  void KeepHandingOver(uint64_t attempt);
   void AwaitHandOver(int64_t deadline_us, Callback<> done);
   void RunCheck(int64_t patience_us, int64_t limit_us, Callback<StopVerdict> done);
 

@@ -57,6 +57,7 @@ void StatusPublisher::Round() {
   const storage::LogStore::Usage usage = context_.store.usage();
   LogRoom(usage);
   LogStall(usage);
+  UpdateLinks();
   // A list of all that is led is long, and nearly always the same.
   const uint64_t changes = context_.leaders.changes();
   const bool full = changes != told_changes_ || ++rounds_since_full_ >= kFullEveryRounds;
@@ -72,6 +73,17 @@ void StatusPublisher::Round() {
   const bool first = first_rounds_left_ > 0;
   if (first) --first_rounds_left_;
   round_timer_ = context_.executor.After(first ? kFirstRoundUs : kRoundUs, [this] { Round(); });
+}
+
+void StatusPublisher::UpdateLinks() {
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
+  std::vector<NodeId> peers;
+  for (const auto& [id, node] : metadata->nodes) {
+    if (id != context_.self) peers.push_back(id);
+  }
+  const bool lags =
+      !context_.metadata.IsCurrent() || !context_.leaders.WhereLagging(context_.self).empty();
+  links_.Update(peers, lags, context_.executor.NowUs());
 }
 
 /// Producers hear of a full disk from the refusals, whoever runs the node from its log.
@@ -135,7 +147,9 @@ NodeCondition StatusPublisher::Condition() const {
                           .date_ms = context_.executor.WallNowMs(),
                           .disk_stalled_ms = StalledMs(usage),
                           .commit = std::string(context_.commit),
-                          .has_bucket = context_.has_bucket};
+                          .has_bucket = context_.has_bucket,
+                          .link_stalls = links_.reported_stalls(),
+                          .bad_link = links_.is_bad()};
   for (const GroupId group : repairing_) {
     if (condition.repairing.size() == kMaxRepairingTold) break;
     condition.repairing.push_back(group);

@@ -18,6 +18,7 @@
 #include "server/cluster/partition_leaders.h"
 #include "server/node/identity/rollback_guard.h"
 #include "server/node/peers/catch_up_notice.h"
+#include "server/node/peers/link_watch.h"
 #include "server/replication/replica.h"
 #include "server/replication/transport.h"
 #include "storage/log_store.h"
@@ -34,6 +35,7 @@ class StatusPublisher {
     const MetadataCache& metadata;
     const storage::LogStore& store;
     int64_t disk_stall_ms;                          // raft.disk_stall_ms
+    int64_t election_timeout_ms;                    // raft.election_timeout_ms
     const RollbackGuard* rollback_guard = nullptr;  // null: no generation is told
     std::string_view commit = {};                   // of the program
     bool has_bucket = false;
@@ -57,6 +59,7 @@ class StatusPublisher {
   /// A node was reached (again): it hears everything now.
   void TellAll(NodeId to);
   CatchUpNotice& catch_up() { return catch_up_; }
+  LinkWatch& links() { return links_; }
 
   /// This node's own, as of now.
   NodeCondition Condition() const;
@@ -78,6 +81,7 @@ class StatusPublisher {
   static constexpr int64_t kGatherUs = 3'000;
 
   void Round();
+  void UpdateLinks();
   void LogRoom(const storage::LogStore::Usage& usage);
   /// When the disk begins to hang, and when it ends, with how long it did.
   void LogStall(const storage::LogStore::Usage& usage);
@@ -100,6 +104,7 @@ class StatusPublisher {
   Executor::TimerId round_timer_ = 0;
   bool draining_ = false;
   CatchUpNotice catch_up_;
+  LinkWatch links_{context_.election_timeout_ms};
   std::set<GroupId> repairing_;
   uint64_t repairs_begun_ = 0;
   uint64_t repairs_ended_ = 0;

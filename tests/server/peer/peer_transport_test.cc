@@ -76,7 +76,9 @@ TEST(PeerTransportTest, StatusArrivesWhole) {
                                         .version = "1.2.3",
                                         .date_ms = 1'700'000'000'000,
                                         .disk_stalled_ms = 4'000,
-                                        .commit = "1a2b3c4"}};
+                                        .commit = "1a2b3c4",
+                                        .link_stalls = 0,
+                                        .bad_link = true}};
   a.transport->SendStatus(NodeId(2), status);
   ASSERT_TRUE(b.sink.WaitFor([](const auto& seen) { return !seen.statuses.empty(); }));
   const NodeStatus got = b.sink.seen().statuses.front();

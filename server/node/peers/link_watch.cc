@@ -1,0 +1,126 @@
+#include "server/node/peers/link_watch.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "base/log.h"
+#include "server/cluster/feature_level.h"
+
+namespace jangada::server {
+namespace {
+
+/// Of the election timeout: 150 ms by default. TCP sends a lost packet again after 200 ms or more.
+constexpr int64_t kStallPercent = 30;
+/// Nodes compare their stalls over this time. The factor is beyond what chance does to equal links.
+constexpr int64_t kStallsComparedUs = 60'000'000;
+constexpr uint32_t kStallsFactor = 6;
+/// Echoes that fail within this time are one stall, and a link without an answer for so long is
+/// down.
+constexpr int64_t kLinkOutageUs = 3'000'000;
+/// When all links turn bad at once, the peers' counts take a moment to show it.
+constexpr int64_t kPeersNoticeUs = 2'000'000;
+/// After a start, leaders take this long to report that the node lags.
+constexpr int64_t kLagReportedUs = 3'000'000;
+constexpr uint32_t kLinkIsDown = std::numeric_limits<uint32_t>::max();
+
+}  // namespace
+
+LinkWatch::LinkWatch(int64_t election_timeout_ms)
+    : stall_us_(election_timeout_ms * 1000 * kStallPercent / 100) {}
+
+void LinkWatch::OnEcho(const Echo& echo) {
+  Link& link = links_[echo.peer];
+  if (echo.is_answered) {
+    link.answered.push_back(echo);
+    const auto round_trip_us = [](const Echo& one) { return one.ended_us - one.sent_us; };
+    // A distant node is slow all the time, and may be the preferred leader on purpose.
+    const int64_t quickest_us = round_trip_us(std::ranges::min(link.answered, {}, round_trip_us));
+    if (round_trip_us(echo) <= 2 * quickest_us + stall_us_) return;
+  }
+  if (!has_caught_up_ || echo.sent_us < link.stall_ends_us) return;
+  link.stalls_us.push_back(echo.ended_us);
+  link.stall_ends_us = std::max(echo.ended_us, echo.is_answered ? 0 : echo.sent_us + kLinkOutageUs);
+}
+
+void LinkWatch::OnStatus(const NodeStatus& status, int64_t now_us) {
+  Link& link = links_[status.from];
+  link.status_us = now_us;
+  link.peer_stalls = status.condition.link_stalls;
+  link.is_older_program = status.condition.feature_level < kBadLinkFeatureLevel;
+}
+
+template <class Count>
+uint32_t LinkWatch::Median(Count count) const {
+  std::vector<uint32_t> counts;
+  for (const auto& [peer, link] : links_) counts.push_back(static_cast<uint32_t>(count(link)));
+  std::ranges::sort(counts);
+  return counts.empty() ? 0 : counts[(counts.size() - 1) / 2];
+}
+
+void LinkWatch::Update(const std::vector<NodeId>& peers, bool lags, int64_t now_us) {
+  Prune(peers, now_us);
+  if (!began_us_) began_us_ = now_us;
+  if (now_us - *began_us_ >= (lags ? kLongestCatchUpUs : kLagReportedUs)) has_caught_up_ = true;
+  Judge(now_us);
+  const uint32_t stalls = Median([now_us](const Link& link) -> size_t {
+    const bool is_up =
+        !link.answered.empty() && now_us - link.answered.back().sent_us <= kLinkOutageUs;
+    return is_up ? link.stalls_us.size() : kLinkIsDown;
+  });
+  reported_stalls_.reset();
+  if (has_caught_up_ && !is_bad_ && stalls != kLinkIsDown) reported_stalls_ = stalls;
+}
+
+void LinkWatch::Prune(const std::vector<NodeId>& peers, int64_t now_us) {
+  std::erase_if(links_, [&](const auto& one) { return std::ranges::count(peers, one.first) == 0; });
+  const int64_t oldest_us = now_us - kStallsComparedUs;
+  for (const NodeId peer : peers) {
+    Link& link = links_[peer];
+    std::erase_if(link.answered, [=](const Echo& echo) { return echo.ended_us < oldest_us; });
+    std::erase_if(link.stalls_us, [=](int64_t at_us) { return at_us < oldest_us; });
+  }
+}
+
+bool LinkWatch::IsSuspect(int64_t now_us) const {
+  // An older program would hand each leadership back at once.
+  if (std::ranges::any_of(links_, [](const auto& one) { return one.second.is_older_program; })) {
+    return false;
+  }
+  const auto is_recent = [now_us](int64_t at_us) { return now_us - at_us <= kSuspectWindowUs; };
+  const auto recent = [&](const Link& link) {
+    return std::ranges::count_if(link.stalls_us, is_recent);
+  };
+  return Median(recent) >= kSuspectStalls;
+}
+
+bool LinkWatch::IsMajorityBetter(int64_t reported_after_us) const {
+  const uint32_t own = Median([](const Link& link) { return link.stalls_us.size(); });
+  const auto better = std::ranges::count_if(links_, [&](const auto& one) {
+    const Link& link = one.second;
+    return link.status_us >= reported_after_us &&
+           link.peer_stalls.value_or(kLinkIsDown) <= own / kStallsFactor;
+  });
+  return 2 * better > std::ssize(links_) + 1;
+}
+
+void LinkWatch::Judge(int64_t now_us) {
+  if (!IsSuspect(now_us)) {
+    suspect_since_us_.reset();
+    if (!is_bad_ || now_us < pause_ends_us_) return;
+    is_bad_ = false;
+    log::Info("network link is steady again; this node takes its leaderships back");
+    return;
+  }
+  if (!suspect_since_us_) suspect_since_us_ = now_us;
+  const int64_t fresh_us = std::max(*suspect_since_us_ + kPeersNoticeUs, now_us - kSuspectWindowUs);
+  if (!is_bad_) {
+    if (!IsMajorityBetter(fresh_us)) return;
+    is_bad_ = true;
+    if (now_us - pause_ends_us_ > kProbationUs) pauses_.Reset();
+    const int64_t pause_ms = pauses_.NextUs() / 1000;
+    log::Warn("network link keeps stalling; leadership moves to other nodes pause_ms={}", pause_ms);
+  }
+  pause_ends_us_ = now_us + pauses_.last_us();
+}
+
+}  // namespace jangada::server
