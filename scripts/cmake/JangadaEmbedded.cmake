@@ -2,6 +2,11 @@
 # none of the server's libraries, and leaves the build type, the compiler's options and the installation to that project.
 find_package(Threads REQUIRED)
 
+# For that project's shared libraries. The variable holds only in this directory and below.
+if(NOT DEFINED CMAKE_POSITION_INDEPENDENT_CODE)
+  set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+endif()
+
 add_library(jangada_options INTERFACE)
 target_include_directories(jangada_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(jangada_options INTERFACE -w)  # that project's warnings are for its own code

@@ -6,11 +6,15 @@ include(CMakePackageConfigHelpers)
 
 # One archive with all that the client stands on, so that no library of the house is known outside. It links
 # nothing in this tree; outside, its package finds what it needs.
-add_library(jangada_archive STATIC
-  $<TARGET_OBJECTS:jangada_client> $<TARGET_OBJECTS:jangada_client_grpc> $<TARGET_OBJECTS:jangada_record_batch>
-  $<TARGET_OBJECTS:jangada_thread_executor> $<TARGET_OBJECTS:jangada_base> $<TARGET_OBJECTS:jangada_messages>
-  $<TARGET_OBJECTS:jangada_proto> $<TARGET_OBJECTS:jangada_client_admin> $<TARGET_OBJECTS:jangada_x509>
-  $<TARGET_OBJECTS:jangada_oauth> $<TARGET_OBJECTS:jangada_messages_cold> $<TARGET_OBJECTS:jangada_proto_cold>)
+#
+# Its parts are position-independent, so that it links into shared libraries. The server links some of them too, and
+# -fno-semantic-interposition keeps their functions inlined. GCC refuses headers that were precompiled without -fPIC.
+add_library(jangada_archive STATIC)
+foreach(part client client_grpc client_admin base messages messages_cold oauth proto proto_cold record_batch thread_executor x509)
+  target_sources(jangada_archive PRIVATE $<TARGET_OBJECTS:jangada_${part}>)
+  set_target_properties(jangada_${part} PROPERTIES POSITION_INDEPENDENT_CODE ON DISABLE_PRECOMPILE_HEADERS ON)
+  target_compile_options(jangada_${part} PRIVATE -fno-semantic-interposition)
+endforeach()
 set_target_properties(jangada_archive PROPERTIES OUTPUT_NAME jangada EXPORT_NAME client LINKER_LANGUAGE CXX)
 target_compile_features(jangada_archive INTERFACE cxx_std_20)
 target_include_directories(jangada_archive INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

@@ -1,5 +1,6 @@
 """What `cmake --install` leaves behind is complete, no more than was meant, and enough for somebody else's project."""
 
+import os
 import pathlib
 import re
 import shutil
@@ -18,6 +19,20 @@ OTHERS = {
     "share/bash-completion/completions/jangada", "share/zsh/site-functions/_jangada"}
 PACKAGE = {"jangada-config.cmake", "jangada-config-version.cmake", "jangada-targets.cmake",
            "jangada-targets-relwithdebinfo.cmake", "jangada-targets-debug.cmake"}
+SHARED_PROJECT = {
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.24)
+project(bus CXX)
+find_package(jangada REQUIRED)
+add_library(bus SHARED bus.cc)
+target_link_libraries(bus PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,jangada::client>")
+add_executable(main main.cc)
+target_link_libraries(main PRIVATE bus)
+""",
+    "bus.cc": """#include <jangada/client.h>
+using namespace jangada::client;
+void Create() { Client::Make({.bootstrap = BootstrapFromEnvironment()}).value()->CreateTopic({.name = "bus"}, 60'000).value(); }
+""",
+    "main.cc": "void Create();\nint main() { Create(); }\n"}
 
 
 class InstallTest(unittest.TestCase):
@@ -46,6 +61,16 @@ class InstallTest(unittest.TestCase):
         self.assertEqual(foreign, set())
         ours = {pathlib.Path(file).name for file in files if "jangada" in file}
         self.assertEqual(ours, set(HEADERS))
+
+    def test_the_whole_archive_links_into_a_shared_library_that_finds_its_cluster_in_the_environment(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, text in SHARED_PROJECT.items():
+            (folder / name).write_text(text)
+        workshop.build_outside(folder, folder / "build")
+        with workshop.harness.Cluster(nodes=1, settings=["shards=1"]) as cluster:
+            nodes = f"{cluster.address(1)} , {cluster.address(1)}"
+            workshop.run(folder / "build" / "main", env=dict(os.environ, JANGADA_BOOTSTRAP=nodes))
+            self.assertIn("bus", cluster.run("topic", "list"))
 
     def test_the_installed_program_takes_the_installed_configuration(self):
         server = workshop.INSTALLED / "bin" / "jangada-server"
