@@ -90,7 +90,7 @@ class BaseClient:
         self._own_nodes = nodes = self._new_nodes()
         self._counts = PartitionCounts(nodes)
         self._read = ReadTopics()
-        self._own_writer = Writer(nodes, self._counts, SenderOptions(), self._choose)
+        self._own_writer = Writer(nodes, self._counts, SenderOptions(logs_failures=False), self._choose)
         self._own_conditional = ConditionalWriter(nodes)
 
     @property

@@ -38,21 +38,25 @@ async def wait_for_producer(waiter: Waiter, signal: Signal, deadline: Deadline) 
 
 
 class Receipt:
-    """A batch that was split has several outcomes, in the order of its records."""
+    """A batch that was split has several outcomes, and its parts may have moved to other partitions."""
 
     def __init__(self, partition: int) -> None:
         self.partition = partition
+        self.open_batches = 1  # its parts that have no outcome yet
+        self.pinned: set[int] = set()  # the records whose partition the program has named
         self.done = Signal()
         self.reported = Signal()  # the callbacks have run too
         self.watched: set[int] = set()  # the records whose outcome the program has asked for
         self.futures: list[Callable[[], None]] = []  # each settles a Delivery that concurrent.futures waits for
         self.lock = threading.RLock()  # guards them
         self._firsts: list[int] = []
-        self._outcomes: list[Outcome] = []
+        self._outcomes: list[tuple[int, Outcome]] = []  # each with its partition
 
-    def add(self, first: int, outcome: Outcome) -> None:
-        self._firsts.append(first)
-        self._outcomes.append(outcome)
+    def add(self, first: int, partition: int, outcome: Outcome) -> None:
+        part = bisect.bisect_right(self._firsts, first)
+        self._firsts.insert(part, first)
+        self._outcomes.insert(part, (partition, outcome))
+        self.open_batches -= 1
 
     def report(self) -> None:
         _thread.reports_in = _fork.current()
@@ -66,17 +70,17 @@ class Receipt:
         """In the child of a fork, where the parent's callbacks must not run."""
         self.lock = threading.RLock()
         if not self.done.is_set:
-            self._firsts, self._outcomes, self.done = [0], [error], Signal()
+            self._firsts, self._outcomes, self.done = [0], [(self.partition, error)], Signal()
             self.done.set()
         for settle in self.futures:
             settle()
 
     def outcome(self, index: int) -> Position | JangadaError:
         part = bisect.bisect_right(self._firsts, index) - 1
-        outcome = self._outcomes[part]
+        partition, outcome = self._outcomes[part]
         if isinstance(outcome, JangadaError):
             return outcome.copy()
-        return Position(self.partition, -1 if outcome < 0 else outcome + index - self._firsts[part])
+        return Position(partition, -1 if outcome < 0 else outcome + index - self._firsts[part])
 
     async def wait(self, waiter: Waiter, index: int, timeout: float | None) -> Position | JangadaError:
         _fork.notice()

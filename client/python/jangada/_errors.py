@@ -33,6 +33,18 @@ class JangadaError(Exception):
         error.topic, error.partition, error.offset = self.topic, self.partition, self.offset
         return error
 
+    def _reworded(self, message: str) -> "JangadaError":
+        error = self.copy()
+        error.args = (message,)
+        return error
+
+
+def after_attempts(last: JangadaError, maybe_done: bool) -> JangadaError:
+    """The error of a whole call. A node's "nothing was done" speaks only of the last attempt."""
+    if maybe_done and not last.maybe_done:
+        last = last._reworded(f"an earlier attempt may have taken effect; the last one failed: {last}")
+    return last.copy(maybe_done)
+
 
 def closed(what: str) -> JangadaError:
     return JangadaError(f"the {what} is closed", "CLOSED")

@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 import grpc
 
 from . import _fork
-from ._errors import LOG, JangadaError, closed
+from ._errors import LOG, JangadaError, after_attempts, closed
 from ._node import Node
 from ._security import Security
 from ._tls import diagnose
@@ -31,6 +31,7 @@ LAST_ATTEMPT_SECONDS = 1.0  # a retry begins only if this much is left, or a ten
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
 PROBE_SECONDS = 2.0  # how long a call whose node hung waits for the probes, before it tries that node again
 REFRESH_SECONDS = 10.0  # an older list of the nodes is asked for again, before the next call
+NO_MAJORITY = "knows no controller, so a majority of the nodes may be down or cut off; run `jangada status`"
 
 T = TypeVar("T")
 
@@ -73,6 +74,7 @@ class Nodes:
         self._named = {address: self._connect(address) for address in addresses}
         self._cluster_id = ""
         self._advertised: set[str] = set()
+        self._without_controller: tuple[Node, float] | None = None  # the node that said so last, and when
         self._lock = threading.RLock()  # for changes of the nodes below
         self._learnt: dict[str, Node] = {}  # connected at the first failure
         self._greeted: set[Node] = set()  # those of them that have answered
@@ -104,6 +106,15 @@ class Nodes:
         if isinstance(failure, JangadaError):
             return failure
         return closed("client") if self.is_closed else JangadaError(f"the client failed: {failure!r}", maybe_done=True)
+
+    def with_cause(self, error: JangadaError) -> JangadaError:
+        """Without a majority, the last attempt's error is an accident, such as the address of a node that is down."""
+        known = self._without_controller
+        if known is None or time.monotonic() - known[1] > REFRESH_SECONDS + self.attempt_seconds:
+            return error
+        if error.code not in ("UNAVAILABLE", "TIMEOUT", "NOT_LEADER") or NO_MAJORITY in str(error):
+            return error
+        return error._reworded(f"{known[0].address} answers, but {NO_MAJORITY} (last error: {error})")
 
     def in_use(self) -> list[Node]:
         with self._lock:
@@ -179,11 +190,15 @@ class Nodes:
         try:
             cluster = node.admin.DescribeCluster(admin_pb2.DescribeClusterRequest(), timeout=seconds)
         except grpc.RpcError as failure:
+            if (known := self._without_controller) and known[0] is node:
+                self._without_controller = None
             raise node.error_of(failure, is_preparation=True) from None
         # Behind a tunnel or a published port, an advertised address may lead to another cluster.
         if node.address not in self._named and cluster.cluster_id != self._cluster_id:
             raise JangadaError(f"the cluster advertises {node.address}, where another cluster answers; name more of "
                                "its nodes", "UNAVAILABLE", retriable=True)
+        lacks_controller = cluster.cluster_id and not cluster.controller_node_id
+        self._without_controller = (node, time.monotonic()) if lacks_controller else None
         if cluster.controller_node_id:  # else its list may be empty or outdated
             self._cluster_id = cluster.cluster_id
             self._advertised = {one.grpc_address for one in cluster.nodes
@@ -235,9 +250,11 @@ class Nodes:
                     # One node's bad certificate must not stop a client.
                     may_pass = self.reached_a_node or len(faults) < len(self._all)
                     error = JangadaError(fault, "PERMISSION_DENIED", retriable=may_pass)
-            error.maybe_done = maybe_done = maybe_done or error.maybe_done
+            maybe_done |= error.maybe_done
             if not error.retriable:
+                error.maybe_done = maybe_done
                 raise error
+            error = after_attempts(self.with_cause(error), maybe_done)
             if time.monotonic() >= retry_until:
                 self.leave(node)  # or calls that are too short for a retry would never get past a failed node
                 raise error

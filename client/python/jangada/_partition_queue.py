@@ -6,11 +6,13 @@ them that may be in the log cannot be renumbered, and fail too. The queue sends 
 """
 
 import collections
+import itertools
 import math
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from ._delivery import Outcome, Receipt
-from ._errors import JangadaError
+from ._errors import JangadaError, after_attempts
 from .v1 import log_pb2
 
 MAX_IN_FLIGHT = 5  # a partition remembers so many batches of a producer
@@ -29,7 +31,6 @@ class Batch:
     def __init__(self, receipt: Receipt, opened_at: float, opened_ms: int) -> None:
         self.receipt = receipt
         self.first = 0  # of the receipt's records
-        self.is_last = True  # of the receipt's batches
         self.message = log_pb2.ProduceRequest()  # only its records; constant once the batch takes no more
         self.records = self.message.records
         self.size = 0
@@ -40,15 +41,21 @@ class Batch:
         self.maybe_written = False
         self.outcome: Outcome | None = None
 
+    def parts(self, ends: Sequence[int]) -> list["Batch"]:
+        """They take its place in the receipt, and have no sequence numbers. The last end is that of its records."""
+        parts = []
+        for begin, end in itertools.pairwise([0, *ends]):
+            parts.append(part := Batch(self.receipt, self.opened_at, self.opened_ms))
+            part.records.extend(self.records[begin:end])
+            part.first = self.first + begin
+            part.size = self.size * end // ends[-1] - self.size * begin // ends[-1]
+        self.receipt.open_batches += len(parts) - 1
+        return parts
+
     def halves(self) -> tuple["Batch", "Batch"]:
         """They have the same sequence numbers."""
-        left, right = (Batch(self.receipt, self.opened_at, self.opened_ms) for _ in range(2))
         middle = len(self.records) // 2
-        left.records.extend(self.records[:middle])
-        right.records.extend(self.records[middle:])
-        left.first, right.first = self.first, self.first + middle
-        left.is_last, right.is_last = False, self.is_last
-        left.size, right.size = self.size // 2, self.size - self.size // 2
+        left, right = self.parts([middle, len(self.records)])
         if self.sequence is not None:
             left.sequence, right.sequence = self.sequence, (self.sequence + middle) & _SEQUENCE_MASK
         return left, right
@@ -64,6 +71,8 @@ class PartitionQueue:
         self.identity: Identity | None = None  # nothing is sent without one
         self.former_identity: Identity | None = None
         self.trouble: JangadaError | None = None  # why the last try failed
+        # A node has said that the partition does not exist. Nothing is sent until the topic is looked up.
+        self.denial: JangadaError | None = None
         self._may_renumber = may_renumber
         self._next_sequence = 0
         self._in_flight = 0
@@ -83,7 +92,7 @@ class PartitionQueue:
     def ready_at(self, linger: float, may_pipeline: bool) -> float:
         """From when on `take` may be called; infinite while that depends on an answer."""
         window = MAX_IN_FLIGHT if self._is_flowing and may_pipeline else 1
-        if self._in_flight >= window or self._must_renumber or (batch := self._first_waiting()) is None:
+        if self._in_flight >= window or self._must_renumber or self.denial or (batch := self._first_waiting()) is None:
             return math.inf
         if batch is not self.open or batch.size >= self.batch_bytes:
             return self._retry_at
@@ -123,8 +132,29 @@ class PartitionQueue:
             self._must_renumber, self._retry_at = True, now + BACKOFF_SECONDS
         elif error.code in _ABOUT_RECORDS and len(batch.records) > 1 and not batch.maybe_written:
             self._split(batch, error)
+        elif error.code == "UNKNOWN_TOPIC" and self.partition > 0 and not batch.maybe_written:
+            self.trouble = self.denial = error
         else:
             self._give_up(batch, error)
+
+    def awaits_lookup(self) -> bool:
+        return self.denial is not None and not self._in_flight
+
+    def end_denial(self, partitions: int) -> list[Batch]:
+        """Hands all batches over if the topic now has too few `partitions` for it. Otherwise the denied batch fails.
+
+        REQUIRES: `awaits_lookup`.
+        """
+        assert self.denial is not None
+        taken = list(self.batches)
+        if not 0 < partitions <= self.partition or any(one.maybe_written or one.outcome is not None for one in taken):
+            self._give_up(taken[0], self.denial)
+            return []
+        if taken[0].sequence is not None:
+            self._next_sequence = taken[0].sequence
+        self.batches.clear()
+        self.open = self.denial = self.trouble = None
+        return taken
 
     def _land(self, batch: Batch) -> None:
         batch.in_flight = False
@@ -140,6 +170,7 @@ class PartitionQueue:
 
     def _give_up(self, batch: Batch, error: JangadaError) -> None:
         batch.outcome = error.copy(maybe_done=batch.maybe_written)
+        self.denial = None
         self._must_renumber |= batch.sequence is not None
         if batch is self.open:
             self.open = None
@@ -159,6 +190,7 @@ class PartitionQueue:
                 return
             if batch.outcome is None:
                 cause = self.trouble or trouble or JangadaError("no node answered in time", "TIMEOUT")
+                cause = after_attempts(cause, batch.maybe_written)
                 self._give_up(batch, JangadaError(
                     f"partition {self.partition} of {self.topic} took no record for {timeout:g} s: {cause}", cause.code,
                     retriable=True))

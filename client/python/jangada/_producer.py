@@ -6,7 +6,7 @@ import random
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ._delivery import Receipt, wait_for_producer
+from ._delivery import Receipt, in_callback, wait_for_producer
 from ._errors import LOG, JangadaError, closed
 from ._nodes import Nodes
 from ._partitioners import Choose
@@ -77,7 +77,7 @@ class Writer:
     """Safe to share between threads."""
 
     def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions, choose: Choose) -> None:
-        self.sender = Sender(nodes, counts, options)
+        self.sender = Sender(nodes, counts, options, choose)
         self._choose = choose
         self._counts = counts
         self._counts_in_use: dict[str, int] = {}  # as they were when the topic's last batch was begun
@@ -124,9 +124,10 @@ class Writer:
                         return None
                     pairs.append((name, one := one if type(one) is bytes else _bytes(one)))
                     size += HEADER_OVERHEAD_BYTES + len(name) + len(one or b"")
+            is_pinned = partition is not None
             if partition is None and (key is None or (partition := self._choose(key, count)) is None):
                 partition = self._turns.get(topic, count)
-            return self.sender.join(topic, partition, key, value, pairs, timestamp_ms, size)
+            return self.sender.join(topic, partition, key, value, pairs, timestamp_ms, size, is_pinned)
         except BaseException as error:
             self.sender.note_unqueued(error)
             raise
@@ -134,14 +135,20 @@ class Writer:
     async def send(self, waiter: Waiter, topic: str, message: Message) -> tuple[Receipt, int]:
         try:
             record = check(message.value, message.key, message.headers, message.timestamp_ms, message.partition)
-            count = self._counts_in_use[topic] = await self._counts.count(waiter, topic)
+            count = await self._counts.count(waiter, topic)
+            if count < self._counts_in_use.get(topic, 0) and not in_callback():
+                # The topic was created again. This record must not overtake those that have yet to be placed again.
+                while stranded := self.sender.hurry_beyond(topic, count):
+                    await waiter.wait(stranded[-1].done)
+            self._counts_in_use[topic] = count
             return await self._place(waiter, topic, self._partition_of(topic, count, record), record)
         except BaseException as error:
             self.sender.note_unqueued(error)
             raise
 
     async def _place(self, waiter: Waiter, topic: str, partition: int, record: Checked) -> tuple[Receipt, int]:
-        while isinstance(placed := self.sender.offer(topic, partition, *record[:4]), Signal):
+        is_pinned = record.partition is not None
+        while isinstance(placed := self.sender.offer(topic, partition, *record[:4], is_pinned), Signal):
             await waiter.wait(placed)
         return placed
 

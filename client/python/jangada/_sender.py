@@ -18,6 +18,7 @@ from ._delivery import Receipt, in_callback
 from ._errors import LOG, JangadaError, closed, from_detail
 from ._nodes import PAUSE_SECONDS, Nodes
 from ._partition_queue import Identity, PartitionQueue
+from ._partitioners import Choose
 from ._produce_stream import ProduceStream, Try
 from ._record_batch import Codec
 from ._send_window import SendWindow
@@ -27,6 +28,7 @@ from .v1 import common_pb2, log_pb2
 
 TICK_SECONDS = 0.1
 IDLE_SECONDS = 5.0
+WARN_SECONDS = 5.0  # a failure is logged if the program has not looked at it for so long
 PIPELINE_BYTES = 8 << 20  # half of what a node reads of a stream; the rest is for each partition's first batch
 TRY_SHARE = 0.8  # of an attempt's time, so that the node's answer comes before the node counts as hanging
 
@@ -38,13 +40,16 @@ class SenderOptions:
     buffer_bytes: int = 32 << 20
     codec: Codec | None = None
     transactional_id: str = ""
+    logs_failures: bool = True  # False where each call waits for its records
 
 
 class Sender:
     """Safe to share between threads."""
 
-    def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions) -> None:
+    def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions, choose: Choose) -> None:
         self._nodes = nodes
+        self._counts = counts
+        self._choose = choose
         self._process = _fork.current()
         self._options = options
         self._timeout = nodes.timeout + options.linger
@@ -63,6 +68,7 @@ class Sender:
         self._flights: dict[int, Try] = {}
         self._flight_bytes = 0
         self._window = SendWindow()
+        self._looking_up: set[PartitionQueue] = set()
         self._numbers = itertools.count()
         self._reopen_at = self._heard_at = self._succeeded_at = 0.0
         _ALL.add(self)
@@ -70,7 +76,7 @@ class Sender:
     # ---- for the producer ----
 
     def offer(self, topic: str, partition: int, key: bytes | None, value: bytes | None,
-              whole: common_pb2.Record | None, size: int) -> tuple[Receipt, int] | Signal:
+              whole: common_pb2.Record | None, size: int, is_pinned: bool) -> tuple[Receipt, int] | Signal:
         """Queues `whole`, or else a record of key and value. A signal: there is no room until it is set."""
         held = self._held
         with self._lock:
@@ -87,6 +93,8 @@ class Sender:
                 batch.records.add(key=key, value=value)
             else:
                 batch.records.append(whole)
+            if is_pinned:
+                batch.receipt.pinned.add(index)
             batch.size += size
             held.size += size
             if batch.size >= (queue := held.queues[topic, partition]).batch_bytes:
@@ -95,7 +103,7 @@ class Sender:
 
     def join(self, topic: str, partition: int, key: bytes | None, value: bytes,
              headers: Sequence[tuple[str, bytes | None]], timestamp_ms: int | None,
-             size: int) -> tuple[Receipt, int] | None:
+             size: int, is_pinned: bool) -> tuple[Receipt, int] | None:
         """`offer` for a batch that is there and has room. There is none while records are refused."""
         held = self._held
         with self._lock:
@@ -112,6 +120,8 @@ class Sender:
             except BaseException:
                 del records[index:]  # `send` raises, so no part of the record may be written
                 raise
+            if is_pinned:
+                batch.receipt.pinned.add(index)
             batch.size += size
             held.size += size
             return batch.receipt, index
@@ -124,6 +134,15 @@ class Sender:
     def is_troubled(self, topic: str, partition: int) -> bool:
         queue = self._held.queues.get((topic, partition))
         return queue is not None and queue.trouble is not None and bool(queue.batches)
+
+    def hurry_beyond(self, topic: str, count: int) -> list[Receipt]:
+        """`hurry` for the partitions that a topic with `count` of them lacks."""
+        with self._lock:
+            queues = [queue for queue in self._held.active if queue.topic == topic and queue.partition >= count]
+            for queue in queues:
+                queue.open = None
+            self._sendable.notify_all()
+            return [batch.receipt for queue in queues for batch in queue.batches]
 
     def hurry(self) -> list[Receipt]:
         """Ends all lingering. The receipts of all that was offered and is not reported yet."""
@@ -208,8 +227,11 @@ class Sender:
             self._sendable.notify_all()
 
     def _run(self) -> None:
-        busy_at = tick_at = time.monotonic()
+        busy_at = tick_at = warned_at = time.monotonic()
         while True:
+            if (now := time.monotonic()) - warned_at > WARN_SECONDS:
+                warned_at = now
+                self._warn_of_failures(now - WARN_SECONDS)
             with self._lock:
                 now = time.monotonic()
                 if now >= tick_at:
@@ -224,7 +246,7 @@ class Sender:
                 elif self._is_closed or self._ends_once_idle or now - busy_at > IDLE_SECONDS:
                     self._drop_stream()
                     self._thread, self._ends_once_idle = None, False
-                    return
+                    break
                 if not finished:
                     self._reportable.wait(tick_at - now)
                     continue
@@ -232,6 +254,13 @@ class Sender:
                 receipt.report()
             with self._lock:
                 self._held.unreported.difference_update(finished)
+        self._warn_of_failures(now - WARN_SECONDS)
+
+    def _warn_of_failures(self, until: float) -> None:
+        with self._lock:
+            warning = self._held.take_warning(until)
+        if warning and self._options.logs_failures:
+            LOG.warning("%s", warning)
 
     def _tick(self, now: float) -> None:
         if self._flights and now - self._heard_at > self._nodes.attempt_seconds:
@@ -248,6 +277,17 @@ class Sender:
             self._reportable.notify()
         if queue.batches:
             self._sendable.notify_all()
+        if queue.awaits_lookup() and queue not in self._looking_up:
+            self._looking_up.add(queue)
+            self._counts.refresh(queue.topic, lambda count: self._on_lookup(queue, count))
+
+    def _on_lookup(self, queue: PartitionQueue, count: int) -> None:
+        with self._lock:
+            self._looking_up.discard(queue)
+            if queue.awaits_lookup():
+                self._held.repartition(queue, count, self._choose)
+                self._collect(queue)
+                self._sendable.notify_all()
 
     def _drop_stream(self) -> None:
         if self._stream:
@@ -257,7 +297,7 @@ class Sender:
 
     def _leave_node(self, error: JangadaError) -> None:
         """What was in flight is sent again, over a stream to the next node."""
-        now = time.monotonic()
+        now, error = time.monotonic(), self._nodes.with_cause(error)
         if self._stream and self._stream.node:
             self._nodes.leave(self._stream.node)
         self._drop_stream()
@@ -319,7 +359,7 @@ class Sender:
                 flight.queue.on_ack(flight.batch, answer.ack.base_offset, now)
                 self._collect(flight.queue)
                 return
-            error = from_detail(answer.error)
+            error = self._nodes.with_cause(from_detail(answer.error))
             flight.queue.on_failure(flight.batch, error, now)
             flight.queue.expire(now, self._timeout, self._trouble)
             self._collect(flight.queue)
@@ -377,6 +417,7 @@ class Sender:
     def warn_of_end(self) -> None:
         if self._process is not _fork.current():
             return
+        self._warn_of_failures(time.monotonic())
         with self._lock:
             if left := self._count_open():
                 LOG.warning("the program ends with %d records unacknowledged; close or flush the producer first", left)

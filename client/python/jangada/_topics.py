@@ -1,6 +1,7 @@
 """How many partitions the topics have that a client writes to."""
 
 import time
+from collections.abc import Callable
 
 from ._errors import JangadaError
 from ._nodes import Nodes
@@ -27,6 +28,12 @@ class PartitionCounts:
 
     def forget(self, topic: str) -> None:
         self._known.pop(topic, None)
+
+    def refresh(self, topic: str, on_count: Callable[[int], None]) -> None:
+        """`on_count` runs on any thread; it gets 0 if the topic does not exist, or no node answers."""
+        self.forget(topic)
+        lookup = self._look_up(topic)
+        lookup.done.listen(lambda: on_count(lookup.count))
 
     def _cached(self, topic: str) -> int:
         """0: there is none."""
