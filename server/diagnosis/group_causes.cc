@@ -3,6 +3,7 @@
 // applications, so all are notices.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "server/diagnosis/cause_list.h"
 
@@ -30,13 +31,14 @@ std::string GroupsWith(const Assessment& all, int64_t (v1::GroupLag::*records)()
 
 using GroupStall = v1::NodeReport::GroupStall;
 
-/// One line for all groups with that kind of stall, with the details of the oldest.
-void FindStalls(const Assessment& all, GroupStall::Kind kind, Finding finding, CauseList& causes) {
+/// One line for all groups with these kinds of stalls, with the details of the oldest.
+void FindStalls(const Assessment& all, const std::set<GroupStall::Kind>& kinds, Finding finding,
+                CauseList& causes) {
   std::map<std::string, const GroupStall*> found;
   for (const auto& [id, node] : all.nodes) {
     if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
     for (const GroupStall& stall : node.report->group_stalls()) {
-      if (stall.kind() == kind) found[stall.group()] = &stall;
+      if (kinds.contains(stall.kind())) found[stall.group()] = &stall;
     }
   }
   if (found.empty()) return;
@@ -65,31 +67,54 @@ void FindStalls(const Assessment& all, GroupStall::Kind kind, Finding finding, C
   causes.Add(finding);
 }
 
+/// A producer names its group only when it commits, which a transaction that times out never
+/// reaches. So no node knows whose transactions these are, and the line gives both facts.
+void FindGroupsWithTimeouts(const Assessment& all, CauseList& causes) {
+  const v1::NodeReport::TimeoutStreak* longest = nullptr;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
+    for (const auto& streak : node.report->timeout_streaks()) {
+      if (longest == nullptr || streak.count() > longest->count()) longest = &streak;
+    }
+  }
+  if (longest == nullptr) return;
+  const std::string& id = longest->transactional_id();
+  FindStalls(
+      all, {GroupStall::STUCK, GroupStall::UNCOMMITTED},
+      {.kind = "group_transactions_time_out",
+       .what = "not advanced",
+       .next = Counted(longest->count(), "transactions") + " of " +
+               (id.empty() ? "one producer" : Shown(id)) + " in a row have timed out after " +
+               Counted(longest->timeout_ms(), "ms") +
+               ": if they process these records, poll fewer at a time or raise the time-out"},
+      causes);
+}
+
 void FindStalledGroups(const Assessment& all, CauseList& causes) {
-  FindStalls(all, GroupStall::REBALANCING,
+  FindStalls(all, {GroupStall::REBALANCING},
              {.kind = "group_rebalancing",
               .what = "kept rebalancing",
               .impact = "members read little or nothing",
               .next = "find the member that comes and goes, or polls too seldom: jangada group "
                       "describe names the last cause"},
              causes);
-  FindStalls(all, GroupStall::WAITS_FOR_TRANSACTION,
+  FindStalls(all, {GroupStall::WAITS_FOR_TRANSACTION},
              {.kind = "group_waits_for_transaction",
               .what = "waited for an open transaction",
               .next = "find it with jangada transaction list"},
              causes);
-  FindStalls(all, GroupStall::STUCK,
+  FindStalls(all, {GroupStall::STUCK},
              {.kind = "group_stuck",
               .what = "had a member that has not advanced",
               .next = "read the log of the member that jangada group describe names: it may fail "
                       "at that record, have died, or commit seldom"},
              causes);
-  FindStalls(all, GroupStall::FALLING_BEHIND,
+  FindStalls(all, {GroupStall::FALLING_BEHIND},
              {.kind = "group_falling_behind",
               .what = "been falling behind",
               .next = "add members, up to one a partition, or make them quicker"},
              causes);
-  FindStalls(all, GroupStall::ABANDONED,
+  FindStalls(all, {GroupStall::ABANDONED},
              {.kind = "group_abandoned",
               .what = "had no members",
               .next = "start the consumers, or if they are not needed: jangada group delete"},
@@ -99,6 +124,7 @@ void FindStalledGroups(const Assessment& all, CauseList& causes) {
 }  // namespace
 
 void FindGroupCauses(const Assessment& all, CauseList& causes) {
+  FindGroupsWithTimeouts(all, causes);
   FindStalledGroups(all, causes);
   if (const std::string groups = GroupsWith(all, &v1::GroupLag::missed_records); !groups.empty()) {
     causes.Add({.kind = "records_missed",

@@ -34,7 +34,8 @@ std::optional<Stall> GroupTrends::Add(const GroupLook& look, int64_t now_ms) {
   Past& past = present_[look.group] = known ? std::move(known.mapped()) : Past{.epoch = look.epoch};
   // Each of them keeps its part of the past up to date.
   const std::optional<Stall> found[] = {Rebalancing(look, now_ms, past), Stuck(look, now_ms, past),
-                                        Behind(look, now_ms, past)};
+                                        Behind(look, now_ms, past),
+                                        Uncommitted(look, now_ms, past)};
   for (const std::optional<Stall>& stall : found) {
     if (stall) return stall;
   }
@@ -120,6 +121,20 @@ std::optional<Stall> GroupTrends::Behind(const GroupLook& look, int64_t now_ms, 
     stall = StallOf(look, Stall::ABANDONED, left_ms);
   }
   if (stall) stall->set_lag_records(lag_records);
+  return stall;
+}
+
+std::optional<Stall> GroupTrends::Uncommitted(const GroupLook& look, int64_t now_ms, Past& past) {
+  uint64_t offset_sum = 0;
+  for (const GroupLook::Partition& one : look.partitions) {
+    offset_sum += static_cast<uint64_t>(one.committed_offset);
+  }
+  const bool has_committed = std::exchange(past.offset_sum, offset_sum) != offset_sum;
+  const int64_t for_ms =
+      HeldForMs(look.uncommitted_records > 0 && !has_committed, now_ms, past.uncommitted_since_ms);
+  if (for_ms < kPatienceMs) return std::nullopt;
+  Stall stall = StallOf(look, Stall::UNCOMMITTED, for_ms);
+  stall.set_lag_records(look.uncommitted_records);
   return stall;
 }
 

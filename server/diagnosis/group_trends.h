@@ -30,6 +30,7 @@ struct GroupLook {
   bool is_rebalancing = false;
   int32_t epoch = 0;
   std::vector<Partition> partitions = {};
+  int64_t uncommitted_records = 0;  // in the assigned partitions without a committed offset
 };
 
 class GroupTrends {
@@ -63,11 +64,14 @@ class GroupTrends {
     std::optional<int64_t> growing_since_ms;
     std::optional<int64_t> members_since_ms;
     std::optional<int64_t> left_at_ms;  // by members that had stayed for long
+    uint64_t offset_sum = 0;            // changes when the group commits
+    std::optional<int64_t> uncommitted_since_ms;
   };
 
   static std::optional<Stall> Rebalancing(const GroupLook& look, int64_t now_ms, Past& past);
   static std::optional<Stall> Stuck(const GroupLook& look, int64_t now_ms, Past& past);
   static std::optional<Stall> Behind(const GroupLook& look, int64_t now_ms, Past& past);
+  static std::optional<Stall> Uncommitted(const GroupLook& look, int64_t now_ms, Past& past);
 
   std::map<std::string, Past> before_;
   std::map<std::string, Past> present_;

@@ -49,4 +49,20 @@ void AddLongTransactions(std::vector<TransactionDescription> open, v1::NodeRepor
   }
 }
 
+void AddTimeoutStreaks(const std::vector<TransactionDescription>& ids, v1::NodeReport& report) {
+  std::vector<const TransactionDescription*> repeated;
+  for (const TransactionDescription& id : ids) {
+    // Every producer that is killed leaves one time-out.
+    if (id.timeouts_in_a_row > 1) repeated.push_back(&id);
+  }
+  std::ranges::sort(repeated, std::greater<>(), &TransactionDescription::timeouts_in_a_row);
+  repeated.resize(std::min(repeated.size(), kMaxReportedTransactions));
+  for (const TransactionDescription* id : repeated) {
+    v1::NodeReport::TimeoutStreak& out = *report.add_timeout_streaks();
+    out.set_transactional_id(ToUtf8(id->transactional_id));
+    out.set_count(id->timeouts_in_a_row);
+    out.set_timeout_ms(id->timeout_ms);
+  }
+}
+
 }  // namespace jangada::server

@@ -1,4 +1,5 @@
-// The transactions that a NodeReport names: those that have been open for long. Pure.
+// The transactions that a NodeReport names: those that have been open for long, and those that
+// keep timing out. Pure.
 #pragma once
 
 #include <cstddef>
@@ -17,5 +18,6 @@ inline constexpr size_t kReportedParticipants = 3;
 
 /// `open`: of the transactional ids that the node coordinates.
 void AddLongTransactions(std::vector<TransactionDescription> open, v1::NodeReport& report);
+void AddTimeoutStreaks(const std::vector<TransactionDescription>& ids, v1::NodeReport& report);
 
 }  // namespace jangada::server

@@ -83,16 +83,18 @@ void Coordinator::Apply(const raft::Entry& entry) {
   for (const std::string_view id : ids) NoteOpen(id);
   if (std::holds_alternative<FenceCommand>(*command)) return OnFenced();
   if (markers_ == nullptr || ids.empty()) return;
-  CountDecision(table_.Find(ids.front()), was_ongoing);
+  CountDecision(ids.front(), was_ongoing);
   for (const std::string_view id : ids) markers_->OnChanged(id);
   ArmTick();
 }
 
-void Coordinator::CountDecision(const KeptId* kept, TransactionNumber was_ongoing) {
+void Coordinator::CountDecision(std::string_view transactional_id, TransactionNumber was_ongoing) {
+  const KeptId* kept = table_.Find(transactional_id);
   if (kept == nullptr || kept->decided.empty()) return;
   const Decided& last = kept->decided.back();
   if (last.transaction.number != was_ongoing) return;
   ++(last.commit ? decisions_.transactions_committed : decisions_.transactions_aborted);
+  if (last.commit) timeout_streaks_.OnCommit(transactional_id);
 }
 
 void Coordinator::OnLeaderReady(raft::Term term) {
@@ -122,6 +124,7 @@ void Coordinator::OnLeaderReady(raft::Term term) {
 void Coordinator::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(tick_timer_, 0));
   timing_out_.clear();
+  timeout_streaks_ = {};
   deferred_markers_.reset();
   if (const std::unique_ptr<MarkerSender> markers = std::move(markers_)) markers->EndWaits(Moved());
 }

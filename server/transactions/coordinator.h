@@ -31,6 +31,7 @@
 #include "server/transactions/deferred_markers.h"
 #include "server/transactions/marker_sender.h"
 #include "server/transactions/requests.h"
+#include "server/transactions/timeout_streaks.h"
 #include "server/transactions/transaction_table.h"
 
 namespace jangada::server::transactions {
@@ -108,7 +109,7 @@ class Coordinator final : public ReplicatedLog {
 
   // ---- coordinator.cc ----
   void Apply(const raft::Entry& entry);
-  void CountDecision(const KeptId* kept, TransactionNumber was_ongoing);
+  void CountDecision(std::string_view transactional_id, TransactionNumber was_ongoing);
   void OnLeaderReady(raft::Term term);
   void OnLeadershipLost();
   Status CheckServing(std::string_view transactional_id) const;
@@ -170,6 +171,7 @@ class Coordinator final : public ReplicatedLog {
   std::unique_ptr<DeferredMarkers> deferred_markers_;
   Uuid restored_cluster_;  // as the metadata had it when this replica began to lead
   std::set<std::string> timing_out_;
+  TimeoutStreaks timeout_streaks_;
   Executor::TimerId tick_timer_ = 0;  // set while any transaction is open or deferred
   int64_t oldest_open_us_ = 0;        // at the last tick
 

@@ -91,7 +91,9 @@ void Coordinator::TimeOut(const std::string& transactional_id, TransactionNumber
   AbortOngoing(transactional_id, number,
                lifetime_.Guard([this, transactional_id](const Status& aborted) {
                  timing_out_.erase(transactional_id);
-                 if (aborted.ok()) ++decisions_.transactions_timed_out;
+                 if (!aborted.ok()) return;
+                 ++decisions_.transactions_timed_out;
+                 timeout_streaks_.OnTimeout(transactional_id, context_.executor.NowUs());
                }));
 }
 

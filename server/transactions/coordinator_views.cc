@@ -42,6 +42,8 @@ TransactionDescription Coordinator::DescriptionOf(const std::string& transaction
                                      .state = LastStateOf(kept),
                                      .producer = kept.producer,
                                      .timeout_ms = kept.timeout_ms};
+  description.timeouts_in_a_row =
+      timeout_streaks_.CountOf(transactional_id, context_.executor.NowUs());
   const TransactionNumber delivered = markers_->Delivered(transactional_id);
   const auto decided = std::ranges::find_if(
       kept.decided, [delivered](const Decided& one) { return one.transaction.number > delivered; });
@@ -93,6 +95,13 @@ Result<std::vector<TransactionDescription>> Coordinator::List(
   for (const auto& [id, since_us] : open_since_us_) {
     TransactionDescription one = DescriptionOf(id, *table_.Find(id), request.max_participants);
     if (one.start_ms >= 0) listed.push_back(std::move(one));
+  }
+  if (!request.include_timed_out) return listed;
+  for (const std::string& id : timeout_streaks_.Ids(context_.executor.NowUs())) {
+    const KeptId* kept = table_.Find(id);
+    if (kept == nullptr) continue;
+    TransactionDescription one = DescriptionOf(id, *kept, request.max_participants);
+    if (one.start_ms < 0) listed.push_back(std::move(one));
   }
   return listed;
 }

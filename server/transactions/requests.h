@@ -84,11 +84,13 @@ struct TransactionDescription {
   size_t participant_count = 0;
   /// Where it has not ended, ascending; shards of groups are partitions of their topic.
   std::vector<TopicPartition> participants = {};
+  int32_t timeouts_in_a_row = 0;  // lately, under this coordinator, and without a commit since
 };
 
 struct ListTransactions {
   bool include_ended = false;
-  size_t max_participants = 0;  // named in each description
+  size_t max_participants = 0;     // named in each description
+  bool include_timed_out = false;  // also ids with timeouts_in_a_row of which nothing is open
 };
 
 }  // namespace jangada::server

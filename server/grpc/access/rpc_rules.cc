@@ -169,6 +169,7 @@ const RpcRule kRules[] = {
        Topics("losses.topic", kMaskTopic), Ids("transactions.transactional_id", kClearId),
        Topics("transactions.partitions.topic"), Topics("cleanings.topic", kMaskTopic),
        Ids("cleanings.transactional_id", kClearId), Topics("awaiting_compaction.topic"),
+       Ids("timeout_streaks.transactional_id", kClearId),
        Groups("group_stalls.group"), Topics("group_stalls.topic", kMaskTopic),
        Groups("queues.queue"), Topics("queues.topic", kMaskTopic), Topics("mirrors.topic"),
        Topics("mirror_processes.topics.name"), Groups("mirror_processes.groups.name")}},

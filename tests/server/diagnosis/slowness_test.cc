@@ -247,6 +247,14 @@ TEST_F(GroupTrendsTest, TheWaitForAFirstCommitCountsAsItsPace) {
   EXPECT_EQ(After(120, [] {}), Stall::STUCK);
 }
 
+TEST_F(GroupTrendsTest, RecordsWithoutAnOffsetCountOnlyWhileTheGroupCommitsNothing) {
+  look_.uncommitted_records = 7;
+  EXPECT_EQ(After(100, [this] { ++partition_.committed_offset; }), Stall::KIND_UNSPECIFIED);
+  look_.partitions.clear();
+  EXPECT_EQ(After(60, [] {}), Stall::UNCOMMITTED);
+  EXPECT_EQ(After(10, [this] { look_.uncommitted_records = 0; }), Stall::KIND_UNSPECIFIED);
+}
+
 TEST_F(GroupTrendsTest, OneRebalanceIsOrdinaryAndOneAtEveryLookIsNot) {
   partition_.lag_records = 0;
   ++look_.epoch;

@@ -289,6 +289,36 @@ TEST(Transactions, NeitherAnElectionNorAWrongDateMovesATimeOut) {
   EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"again"});
 }
 
+TEST(Transactions, TimeOutsInARowAreListedUntilTheNextCommit) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x", true, 2'000);
+  const auto listed = [&] {
+    return cluster.coordinator().List({.include_timed_out = true}).value();
+  };
+  for (int count = 1; count <= 2; ++count) {
+    ASSERT_TRUE(cluster.Produce(producer, kFirst, {"slow"}).ok());
+    cluster.RunFor(4 * kSecondUs);
+    ASSERT_TRUE(cluster.End(producer, false).ok());
+    ASSERT_EQ(listed().size(), 1U);
+    EXPECT_EQ(listed()[0].timeouts_in_a_row, count);
+  }
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"quick"}).ok());
+  ASSERT_TRUE(cluster.End(producer, true).ok());
+  cluster.RunFor(kSecondUs);
+  EXPECT_TRUE(listed().empty());
+}
+
+TEST(Transactions, StreaksOfTimeOutsAreBoundedInNumberAndAge) {
+  using Streaks = ::jangada::server::transactions::TimeoutStreaks;
+  Streaks streaks;
+  int64_t now_us = 0;
+  for (size_t i = 0; i <= Streaks::kMaxIds; ++i) streaks.OnTimeout(std::to_string(i), ++now_us);
+  EXPECT_EQ(streaks.Ids(now_us).size(), Streaks::kMaxIds);
+  EXPECT_EQ(streaks.CountOf("0", now_us), 0);
+  EXPECT_EQ(streaks.CountOf("1", now_us), 1);
+  EXPECT_EQ(streaks.Ids(now_us + Streaks::kRememberedUs).size(), 1U);
+}
+
 TEST(Transactions, AnOperatorAbortsTheTransactionThatWasShownAndNoOther) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
