@@ -1,6 +1,8 @@
 #include "jangada/options.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <sstream>
 
 #include "base/utf8.h"
 #include "client/producer/partition_queue.h"
@@ -58,6 +60,17 @@ Status CheckClientId(const std::string& id) {
 }
 
 }  // namespace
+
+std::vector<std::string> BootstrapFromEnvironment() {
+  const char* variable = std::getenv("JANGADA_BOOTSTRAP");
+  if (variable == nullptr || *variable == 0) return ClientOptions().bootstrap;
+  std::vector<std::string> addresses;
+  std::istringstream list(variable);
+  for (std::string address; std::getline(list >> std::ws, address, ',');) {
+    addresses.push_back(address.substr(0, address.find_last_not_of(' ') + 1));
+  }
+  return addresses;
+}
 
 Status Check(const ClientOptions& options) {
   TRY(CheckClientId(options.client_id));

@@ -1,5 +1,6 @@
 #include "jangada/consumer.h"
 
+#include "base/invalid.h"
 #include "client/consumer/consumer_impl.h"
 #include "jangada/client.h"
 
@@ -65,7 +66,15 @@ std::optional<int64_t> Consumer::Position(const TopicPartition& where) const {
 
 Result<ConsumedRecords> Consumer::Poll(int64_t timeout_ms) {
   TRY(core_.fork_guard.Check());
-  return impl_->Poll(timeout_ms);
+  return impl_->Poll(SIZE_MAX, timeout_ms);
+}
+
+Result<ConsumedRecords> Consumer::PollAtMost(int32_t max_records, int64_t timeout_ms) {
+  TRY(core_.fork_guard.Check());
+  if (max_records < 1) {
+    return Invalid("max_records is " + std::to_string(max_records) + "; it must be 1 or more");
+  }
+  return impl_->Poll(static_cast<size_t>(max_records), timeout_ms);
 }
 
 void Consumer::Wakeup() {

@@ -41,7 +41,7 @@ Error NotAssigned(const TopicPartition& where) {
 
 }  // namespace
 
-Result<ConsumedRecords> Consumer::Impl::Poll(int64_t timeout_ms) {
+Result<ConsumedRecords> Consumer::Impl::Poll(size_t max_records, int64_t timeout_ms) {
   TRY(options_are_good_);
   const int64_t deadline_us = core_.loop.NowUs() + BoundedMs(timeout_ms) * 1000;
   for (;;) {
@@ -49,7 +49,8 @@ Result<ConsumedRecords> Consumer::Impl::Poll(int64_t timeout_ms) {
     std::optional<ReadAhead::Piece> piece = ahead_.Take(left_ms);
     if (!piece.has_value()) return ConsumedRecords{};
     if (piece->error.has_value()) return *std::move(piece->error);
-    auto records = DecodePiece(&*piece, ahead_);
+    const bool has_batches = !piece->batches.empty();
+    auto records = DecodePiece(&*piece, max_records, ahead_);
     if (!records.ok()) {
       if (!ahead_.End(piece->where, piece->generation)) continue;
       core_.loop.Post([self = shared_from_this(), where = piece->where] {
@@ -57,11 +58,13 @@ Result<ConsumedRecords> Consumer::Impl::Poll(int64_t timeout_ms) {
       });
       return records.error();
     }
-    core_.loop.Post([self = shared_from_this(), where = piece->where,
-                     generation = piece->generation,
-                     bytes = piece->bytes] { self->Polled(where, generation, bytes); });
+    if (piece->bytes > 0) {
+      core_.loop.Post([self = shared_from_this(), where = piece->where,
+                       generation = piece->generation,
+                       bytes = piece->bytes] { self->Polled(where, generation, bytes); });
+    }
     // An answer without records would tell the caller that there are none, where more may follow.
-    if (piece->batches.empty() || !ahead_.IsShown(piece->where, piece->generation)) continue;
+    if (!has_batches || !ahead_.IsShown(piece->where, piece->generation)) continue;
     return ConsumedRecords{.where = std::move(piece->where),
                            .records = std::move(records).value(),
                            .high_watermark = piece->high_watermark,
@@ -90,6 +93,7 @@ void Consumer::Impl::Assign(const TopicPartition& where, const Start& start) {
   partition.start = start.offset().has_value() ? std::nullopt : std::optional(start);
   partition.next_offset = start.offset().value_or(0);
   partition.paused = false;
+  partition.out_of_range.reset();
   if (!start.offset() || start.topic_id() != partition.topic_id) partition.cluster_id.clear();
   partition.topic_id = start.topic_id();
   Renew(where, &partition);
@@ -231,8 +235,15 @@ void Consumer::Impl::OnStart(const TopicPartition& where, Partition* partition,
   }
   // Beyond the end is no place where deleting records leads to: that is somebody's mistake.
   const auto out_of_range = std::exchange(partition->out_of_range, std::nullopt);
-  if (out_of_range.has_value() && found <= partition->next_offset) {
-    return Fail(where, *out_of_range);
+  if (out_of_range.has_value()) {
+    if (options_.out_of_range == OutOfRangePolicy::kEarliest && found <= partition->next_offset) {
+      return Fail(where, *out_of_range);
+    }
+    if (options_.warn_out_of_range) {
+      core_.Warn("partition " + std::to_string(where.partition) + " of '" + where.topic +
+                 "' has no offset " + std::to_string(partition->next_offset) +
+                 "; reading goes on at " + std::to_string(found));
+    }
   }
   const auto position = ahead_.position(where);
   const bool all_polled = !position.has_value() || *position == partition->next_offset;
@@ -322,7 +333,7 @@ void Consumer::Impl::OnFailure(const TopicPartition& where, Partition* partition
     if (options_.out_of_range == OutOfRangePolicy::kFail) return Fail(where, failure.error);
     const bool earliest = options_.out_of_range == OutOfRangePolicy::kEarliest;
     partition->start = earliest ? Start::Earliest() : Start::Latest();
-    if (earliest) partition->out_of_range = failure.error;
+    partition->out_of_range = failure.error;
     return Continue(where, partition);
   }
   ahead_.set_trouble(where, failure.error.message);

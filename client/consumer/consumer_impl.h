@@ -23,7 +23,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
       : core_(core), options_(std::move(options)), options_are_good_(Check(options_)) {}
 
   // ---- any thread ----
-  Result<ConsumedRecords> Poll(int64_t timeout_ms);
+  Result<ConsumedRecords> Poll(size_t max_records, int64_t timeout_ms);
   void Wakeup() { ahead_.Wakeup(); }
   const ReadAhead& ahead() const { return ahead_; }
 
@@ -55,7 +55,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
     Backoff backoff;
     std::string topic_id;               // empty: not known yet
     std::string cluster_id;             // that `next_offset` belongs to; empty: not known yet
-    std::optional<Error> out_of_range;  // why `start` is asked for: to go on where that is greater
+    std::optional<Error> out_of_range;  // why `start` is asked for
   };
   struct Topic {
     Start start;

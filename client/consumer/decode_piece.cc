@@ -14,6 +14,8 @@ namespace {
 constexpr size_t kMostExpandedBytes = 512 << 20;
 /// One Poll returns so much, and one batch more.
 constexpr size_t kEnoughPolledBytes = 32 << 20;
+/// A piece's offsets may be mostly holes.
+constexpr size_t kMostReservedRecords = 1'024;
 
 std::string TopicAndPartition(const TopicPartition& where) {
   return "'" + where.topic + "' partition " + std::to_string(where.partition);
@@ -29,14 +31,34 @@ size_t MemoryOf(const Record& record) {
 }
 
 /// The rest takes the piece's bytes along: they are free once it is polled.
-bool CutBefore(size_t batch, int64_t offset, ReadAhead::Piece* piece, ReadAhead& ahead) {
-  ReadAhead::Piece rest = *piece;
-  rest.from = offset;
-  rest.batches.erase(rest.batches.begin(), rest.batches.begin() + static_cast<ptrdiff_t>(batch));
-  if (!ahead.PutBack(std::move(rest))) return false;
-  piece->end = offset;
-  piece->bytes = 0;
+bool CutAt(int64_t offset, ReadAhead::Piece* piece, ReadAhead& ahead) {
+  ReadAhead::Piece polled{.where = piece->where,
+                          .generation = piece->generation,
+                          .from = piece->from,
+                          .end = offset,
+                          .batches = {},
+                          .high_watermark = piece->high_watermark,
+                          .log_start_offset = piece->log_start_offset,
+                          .topic_id = piece->topic_id};
+  if (!ahead.PutBack(piece, offset)) return false;
+  *piece = std::move(polled);
   return true;
+}
+
+/// Fills `piece->decoded`. After an error the piece is as it was.
+Result<storage::BatchHeader> DecodeNextBatch(ReadAhead::Piece* piece) {
+  const std::string_view batch = piece->batches[piece->next_batch].view();
+  TRY_ASSIGN(const auto header, storage::ReadBatchHeader(batch));
+  auto decoded = storage::DecodeRecords(batch, header.base_offset, kMostExpandedBytes);
+  if (!decoded.ok()) {
+    return Error{ErrorCode::kDataCorrupt,
+                 "the batch at offset " + std::to_string(header.base_offset) + " of " +
+                     TopicAndPartition(piece->where) + " is damaged: " + decoded.error().message};
+  }
+  piece->decoded = std::move(decoded).value();
+  piece->next_record = 0;
+  ++piece->next_batch;
+  return header;
 }
 
 }  // namespace
@@ -47,33 +69,35 @@ Error MissingRecord(const TopicPartition& where, int64_t offset, int64_t instead
                                        " is missing: the node answered " + std::to_string(instead)};
 }
 
-Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, ReadAhead& ahead) {
+Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, size_t max_records,
+                                        ReadAhead& ahead) {
   std::vector<Record> records;
+  const auto offsets = static_cast<size_t>(piece->end - piece->from);
+  records.reserve(std::min({max_records, offsets, kMostReservedRecords}));
   int64_t next_offset = piece->from;
   size_t bytes = 0;
-  for (size_t i = 0; i < piece->batches.size(); ++i) {
-    if (bytes >= kEnoughPolledBytes && CutBefore(i, next_offset, piece, ahead)) break;
-    const std::string_view batch = piece->batches[i].view();
-    TRY_ASSIGN(const auto header, storage::ReadBatchHeader(batch));
-    auto decoded = storage::DecodeRecords(batch, header.base_offset, kMostExpandedBytes);
-    if (!decoded.ok()) {
-      if (!records.empty() && CutBefore(i, next_offset, piece, ahead)) break;
-      return Error{ErrorCode::kDataCorrupt,
-                   "the batch at offset " + std::to_string(header.base_offset) + " of " +
-                       TopicAndPartition(piece->where) + " is damaged: " + decoded.error().message};
-    }
-    if (piece->may_have_holes) next_offset = std::max(next_offset, header.base_offset);
-    if (decoded->empty()) {  // its records were lost, and an operator has given them up
-      next_offset = std::max(next_offset, header.base_offset + header.last_offset_delta + 1);
-    }
-    for (Record& record : *decoded) {
+  for (;;) {
+    for (; piece->next_record < piece->decoded.size(); ++piece->next_record) {
+      Record& record = piece->decoded[piece->next_record];
       if (record.offset < next_offset) continue;  // the batch begins before what was asked for
+      if (records.size() == max_records && CutAt(next_offset, piece, ahead)) return records;
       if (record.offset > next_offset && !piece->may_have_holes) {
         return MissingRecord(piece->where, next_offset, record.offset);
       }
       next_offset = record.offset + 1;
       bytes += MemoryOf(record);
       records.push_back(std::move(record));
+    }
+    if (piece->next_batch == piece->batches.size()) break;
+    if (bytes >= kEnoughPolledBytes && CutAt(next_offset, piece, ahead)) return records;
+    const Result<storage::BatchHeader> header = DecodeNextBatch(piece);
+    if (!header.ok()) {
+      if (!records.empty() && CutAt(next_offset, piece, ahead)) return records;
+      return header.error();
+    }
+    if (piece->may_have_holes) next_offset = std::max(next_offset, header->base_offset);
+    if (piece->decoded.empty()) {  // its records were lost, and an operator has given them up
+      next_offset = std::max(next_offset, header->base_offset + header->last_offset_delta + 1);
     }
   }
   if (next_offset > piece->end || (next_offset < piece->end && !piece->may_have_holes)) {

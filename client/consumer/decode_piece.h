@@ -13,9 +13,10 @@ namespace jangada::client {
 /// kDataCorrupt: the node answered `instead` in place of `offset`.
 Error MissingRecord(const TopicPartition& where, int64_t offset, int64_t instead);
 
-/// Batches may expand a thousandfold. Once the records are large, the other batches go back to
-/// `ahead`, and `piece` is cut before them. So it is before a damaged batch that follows good
-/// records. kDataCorrupt.
-Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, ReadAhead& ahead);
+/// What follows the first `max_records` goes back to `ahead`, and `piece` is cut before it. So it
+/// is once the records are large, since batches may expand a thousandfold, and before a damaged
+/// batch that follows good records. kDataCorrupt.
+Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, size_t max_records,
+                                        ReadAhead& ahead);
 
 }  // namespace jangada::client

@@ -39,6 +39,10 @@ Status CheckGroupOptions(const GroupConsumerOptions& options) {
   }
   TRY(CheckGroupWait("session_timeout_ms", options.session_timeout_ms, kLeastSessionMs));
   TRY(CheckGroupWait("max_poll_interval_ms", options.max_poll_interval_ms, kLeastPollIntervalMs));
+  if (options.max_poll_records < 1) {
+    return Invalid("max_poll_records is " + std::to_string(options.max_poll_records) +
+                   "; it must be 1 or more");
+  }
   return Check(options.consumer);
 }
 

@@ -187,7 +187,7 @@ Result<ConsumedRecords> HeldPartitions::Poll(int64_t timeout_ms) {
     if (partition.state == State::kReading && !partition.position)
       Advance(&partition, reader_.Position(where));
   }
-  Result<ConsumedRecords> polled = reader_.Poll(timeout_ms);
+  Result<ConsumedRecords> polled = reader_.PollAtMost(options_.max_poll_records, timeout_ms);
   if (polled.ok()) {
     if (!polled->records.empty()) OnRecords(*polled);
     return polled;

@@ -32,7 +32,9 @@ std::optional<int64_t> ReadAhead::GiveBack(const TopicPartition& where) {
 void ReadAhead::GoOnAt(const TopicPartition& where, int64_t position) {
   const std::lock_guard lock(mutex_);
   const auto it = entries_.find(where);
-  if (it != entries_.end()) it->second.position = position;
+  // A poll may have put records back since the caller looked at the position.
+  if (it == entries_.end() || std::ranges::count(pieces_, where, &Piece::where) > 0) return;
+  it->second.position = position;
 }
 
 void ReadAhead::Forget(const TopicPartition& where) {
@@ -80,6 +82,7 @@ std::optional<ReadAhead::Piece> ReadAhead::Take(int64_t timeout_ms) {
     troubles_.erase(piece.where);
   } else if (const auto it = entries_.find(piece.where); it != entries_.end()) {
     it->second.position = piece.end;
+    it->second.taken_end = piece.end;
     piece.high_watermark = it->second.high_watermark;
   }
   return piece;
@@ -91,13 +94,14 @@ void ReadAhead::Wakeup() {
   filled_.notify_all();
 }
 
-bool ReadAhead::PutBack(Piece rest) {
+bool ReadAhead::PutBack(Piece* piece, int64_t from) {
   const std::lock_guard lock(mutex_);
-  const auto it = entries_.find(rest.where);
-  if (it == entries_.end() || it->second.generation > rest.generation) return false;
-  if (it->second.position != rest.end) return false;
-  it->second.position = rest.from;
-  pieces_.push_front(std::move(rest));
+  const auto it = entries_.find(piece->where);
+  if (it == entries_.end() || it->second.generation > piece->generation) return false;
+  if (it->second.taken_end != piece->end) return false;
+  it->second.position = from;
+  piece->from = from;
+  pieces_.push_front(std::move(*piece));
   filled_.notify_one();
   return true;
 }

@@ -33,6 +33,10 @@ class ReadAhead {
     bool may_have_holes = false;  // inside batches, between and around them
     std::string topic_id = {};
     std::optional<Error> error = {};
+    // How far polls have come. A batch is decoded once, however many polls share its records.
+    size_t next_batch = 0;
+    std::vector<Record> decoded = {};  // of the batch before that one
+    size_t next_record = 0;            // of `decoded`
   };
 
   // ---- the loop ----
@@ -42,7 +46,7 @@ class ReadAhead {
   /// Forgets the pieces that nobody has taken; answers where the first of them began, or would
   /// have. nullopt: that is not known, or the partition is not assigned.
   std::optional<int64_t> GiveBack(const TopicPartition& where);
-  /// Where reading goes on, if the partition is assigned. REQUIRES: it has no pieces.
+  /// Where reading goes on, if the partition is assigned and has no pieces.
   void GoOnAt(const TopicPartition& where, int64_t position);
   void Forget(const TopicPartition& where);
   /// Joins it to the partition's last piece while both together have at most `most_bytes`. A reader
@@ -54,8 +58,9 @@ class ReadAhead {
   /// Wakeup. An error's partition is forgotten with it.
   std::optional<Piece> Take(int64_t timeout_ms);
   void Wakeup();
-  /// Takes back the rest of a piece that was taken. False: the partition has moved on since.
-  bool PutBack(Piece rest);
+  /// Takes back a piece that was taken, whose records before `from` are polled. False: the
+  /// partition has moved on since, and `piece` is as it was.
+  bool PutBack(Piece* piece, int64_t from);
   /// False: the partition was assigned anew since a piece of `generation` was taken, which must not
   /// be shown.
   bool IsShown(const TopicPartition& where, uint64_t generation) const;
@@ -76,6 +81,7 @@ class ReadAhead {
     uint64_t generation = 0;  // in which it was assigned; pieces of later ones follow it
     std::optional<int64_t> position;
     int64_t high_watermark = 0;  // of its newest piece
+    int64_t taken_end = -1;      // of the piece that was taken last
   };
 
   void ForgetPieces(const TopicPartition& where);

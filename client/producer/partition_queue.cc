@@ -18,11 +18,18 @@ int32_t AdvanceSequence(int32_t sequence, int32_t count) {
                               0x7fffffffU);
 }
 
+/// The node has refused the batch for what it holds.
+bool IsAboutRecords(ErrorCode code) {
+  return code == ErrorCode::kRecordTooLarge || code == ErrorCode::kInvalidArgument ||
+         code == ErrorCode::kCorruptRecord;
+}
+
 }  // namespace
 
 size_t PartitionQueue::RecordsLimit() const {
-  if (options_.max_batch_bytes <= storage::kBatchHeaderSize) return options_.batch_bytes;
-  return std::min(options_.batch_bytes, options_.max_batch_bytes - storage::kBatchHeaderSize);
+  const size_t limit = std::min(options_.batch_bytes, learnt_limit_);
+  if (options_.max_batch_bytes <= storage::kBatchHeaderSize) return limit;
+  return std::min(limit, options_.max_batch_bytes - storage::kBatchHeaderSize);
 }
 
 /// One large record must not make a batch larger than a topic takes.
@@ -31,9 +38,9 @@ bool PartitionQueue::HasRoomFor(size_t charged_bytes) const {
          batches_.back().builder.records_bytes() + charged_bytes <= RecordsLimit();
 }
 
-void PartitionQueue::Add(const storage::Record& record, size_t charged_bytes, DeliveryCallback done,
-                         int64_t now_us, int64_t expires_us) {
-  if (has_open_batch() && !HasRoomFor(charged_bytes)) Encode(&batches_.back());
+void PartitionQueue::Add(const storage::Record& record, QueuedRecord queued, int64_t now_us,
+                         int64_t expires_us) {
+  if (has_open_batch() && !HasRoomFor(queued.charged_bytes)) Encode(&batches_.back());
   if (!has_open_batch()) {
     // Likely as much as the batch before, and only while that one counts towards the buffer.
     const size_t likely_bytes = batches_.empty() ? 0 : batches_.back().charged_bytes;
@@ -43,14 +50,18 @@ void PartitionQueue::Add(const storage::Record& record, size_t charged_bytes, De
     batch.expires_us = expires_us;
   }
   Batch& batch = batches_.back();
-  batch.builder.Add(record);
-  ++batch.count;
-  batch.charged_bytes += charged_bytes;
-  batch.callbacks.push_back(std::move(done));
+  Append(&batch, record, std::move(queued));
   if (batch.builder.records_bytes() >= RecordsLimit()) {
     Encode(&batch);
     Settle();
   }
+}
+
+void PartitionQueue::Append(Batch* batch, const storage::Record& record, QueuedRecord queued) {
+  batch->builder.Add(record);
+  ++batch->count;
+  batch->charged_bytes += queued.charged_bytes;
+  batch->records.push_back(std::move(queued));
 }
 
 void PartitionQueue::Flush() {
@@ -75,6 +86,7 @@ void PartitionQueue::BeginTransaction() {
 bool PartitionQueue::Encode(Batch* batch) {
   if (batch == &batches_.back()) flushing_ = false;
   if (transactional_) batch->builder.SetTransactional();
+  batch->records_bytes = batch->builder.records_bytes();
   Result<std::string> built = std::move(batch->builder).Finish();
   batch->state = State::kWaiting;
   if (!built.ok()) {
@@ -105,6 +117,54 @@ void PartitionQueue::Number(Batch* batch) {
   batch->encoded = Bytes(std::move(bytes));
 }
 
+/// REQUIRES: it is encoded.
+std::vector<storage::Record> PartitionQueue::RecordsOf(const Batch& batch) {
+  const std::string_view bytes =
+      batch.encoded.empty() ? std::string_view(batch.unsent) : batch.encoded.view();
+  return storage::DecodeRecords(bytes, 0, storage::kBatchHeaderSize + batch.records_bytes).value();
+}
+
+/// The log recognizes a retry only as the batch that it has stored.
+bool PartitionQueue::MaySplit(const Batch& batch) {
+  return batch.state == State::kWaiting && batch.count > 1 && !batch.maybe_written;
+}
+
+void PartitionQueue::Split(size_t index) {
+  Batch whole = std::exchange(batches_[index], Batch(options_.compression));
+  batches_.emplace(batches_.begin() + static_cast<ptrdiff_t>(index), options_.compression);
+  const std::vector<storage::Record> records = RecordsOf(whole);
+  for (size_t i = 0; i < records.size(); ++i) {
+    Append(&batches_[i < records.size() / 2 ? index : index + 1], records[i],
+           std::move(whole.records[i]));
+  }
+  int32_t records_before = 0;
+  for (Batch* half : {&batches_[index], &batches_[index + 1]}) {
+    half->expires_us = whole.expires_us;
+    half->numbered = whole.numbered && options_.idempotent;
+    if (Encode(half) && half->numbered) {
+      const storage::BatchHeader header = storage::ReadBatchHeader(whole.encoded.view()).value();
+      half->encoded = Bytes(
+          storage::WithProducer(std::move(half->unsent), header.producer_id, header.producer_epoch,
+                                AdvanceSequence(header.base_sequence, records_before)));
+    }
+    records_before += half->count;
+  }
+}
+
+bool PartitionQueue::SplitRefused(const Batch& batch, ErrorCode code) {
+  if (!IsAboutRecords(code) || !MaySplit(batch)) return false;
+  if (code == ErrorCode::kRecordTooLarge) {
+    learnt_limit_ = std::min(learnt_limit_, batch.records_bytes / 2);
+  } else if (options_.stop_at_failure) {
+    return false;  // the bad record would stop the partition all the same
+  }
+  probing_ = true;
+  size_t index = 0;
+  while (&batches_[index] != &batch) ++index;
+  Split(index);
+  return true;
+}
+
 bool PartitionQueue::ReadyToSend(const Batch& batch, int64_t now_us) const {
   if (batch.state == State::kWaiting) return true;
   return batch.state == State::kOpen &&
@@ -112,11 +172,13 @@ bool PartitionQueue::ReadyToSend(const Batch& batch, int64_t now_us) const {
 }
 
 std::optional<PartitionQueue::Try> PartitionQueue::Next(int64_t now_us) {
-  const int max_in_flight = options_.idempotent ? options_.max_in_flight : 1;
+  const int max_in_flight = options_.idempotent && !probing_ ? options_.max_in_flight : 1;
   if (draining_ || needs_identity() || in_flight_ >= max_in_flight || now_us < retry_at_us_) {
     return std::nullopt;
   }
-  for (Batch& batch : batches_) {
+  for (size_t i = 0; i < batches_.size(); ++i) {
+    while (batches_[i].records_bytes > learnt_limit_ && MaySplit(batches_[i])) Split(i);
+    Batch& batch = batches_[i];
     if (stopped_ || (options_.stop_at_failure && !batch.outcome.ok())) return std::nullopt;
     if (batch.state == State::kInFlight || batch.state == State::kDone) continue;
     if (!ReadyToSend(batch, now_us)) return std::nullopt;
@@ -149,6 +211,7 @@ void PartitionQueue::OnAck(int64_t number, const ProduceAck& ack) {
   backoff_.Reset();
   batch->state = State::kDone;
   batch->outcome = ack.base_offset;
+  probing_ = false;
   Settle();
 }
 
@@ -169,6 +232,8 @@ std::optional<Error> PartitionQueue::Verdict(const Batch& batch, const Failure& 
     renumber_ = true;  // the log forgot us; surely nothing of this batch is in it
     return std::nullopt;
   }
+  // To give it up now would take the sequences from older batches that must be sent again.
+  if (IsAboutRecords(code) && !IsOldestUnfinished(batch)) return std::nullopt;
   if (failure.fate_unknown && !options_.idempotent) return failure.error;
   if (failure.retriable || failure.disconnected) return std::nullopt;
   return failure.error;
@@ -197,10 +262,10 @@ void PartitionQueue::OnFailure(int64_t number, const Failure& failure, int64_t n
   // It speaks of "this node".
   if (last_error_.code == ErrorCode::kDiskFull) last_error_.message.insert(0, leader_ + ": ");
   draining_ = true;
-  if (final_error.has_value()) {
-    GiveUp(batch, batch->maybe_written ? FateUnknown(*final_error) : *final_error);
-  } else {
+  if (!final_error.has_value()) {
     RetryLater(now_us);
+  } else if (!SplitRefused(*batch, final_error->code)) {
+    GiveUp(batch, batch->maybe_written ? FateUnknown(*final_error) : *final_error);
   }
   Settle();
 }
@@ -275,7 +340,7 @@ void PartitionQueue::Settle() {
 void PartitionQueue::FinishOldest() {
   Batch& batch = batches_.front();
   stopped_ = stopped_ || (options_.stop_at_failure && !batch.outcome.ok());
-  finished_.push_back({.callbacks = std::move(batch.callbacks),
+  finished_.push_back({.records = std::move(batch.records),
                        .base_offset = std::move(batch.outcome),
                        .charged_bytes = batch.charged_bytes});
   batches_.pop_front();
@@ -300,6 +365,32 @@ void PartitionQueue::FailAll(const Error& error) {
   }
   in_flight_ = 0;
   Settle();
+}
+
+std::vector<Intake::Pending> PartitionQueue::TakeUnwritten(const TopicPartition& where) {
+  CHECK_EQ(in_flight_, 0);
+  if (has_open_batch()) Encode(&batches_.back());
+  const auto is_unwritten = [](const Batch& batch) {
+    return batch.state == State::kWaiting && !batch.maybe_written;
+  };
+  std::vector<Intake::Pending> taken;
+  if (!std::ranges::all_of(batches_, is_unwritten)) return taken;
+  for (Batch& batch : batches_) {
+    std::vector<storage::Record> records = RecordsOf(batch);
+    for (size_t i = 0; i < records.size(); ++i) {
+      QueuedRecord& queued = batch.records[i];
+      taken.push_back(
+          {.topic = where.topic,
+           .record = std::move(records[i]),
+           .done = std::move(queued.done),
+           .partition = queued.names_partition ? std::optional(where.partition) : std::nullopt,
+           .charged_bytes = queued.charged_bytes,
+           .expires_us = batch.expires_us});
+    }
+  }
+  batches_.clear();
+  Renumber();
+  return taken;
 }
 
 int64_t PartitionQueue::NextDueUs(int64_t now_us) const {

@@ -9,6 +9,9 @@
 // with its old sequence. When a batch is given up, the sequences after it would have a hole: those
 // whose fate is unknown fail with it (they may be in the log, so they can't be renumbered), and the
 // rest go on under a new producer id. In a transaction nothing goes on after a failure.
+//
+// A batch that is refused for its size, or for one of its records, is split until the refused
+// record is alone. The halves keep their sequences.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +25,7 @@
 #include "base/bytes.h"
 #include "base/callback.h"
 #include "base/result.h"
+#include "client/producer/intake.h"
 #include "client/wire/wire.h"
 #include "jangada/options.h"
 #include "storage/record_batch/record_batch.h"
@@ -32,9 +36,12 @@ namespace jangada::client {
 /// told apart.
 inline constexpr int kMostInFlightPerPartition = 5;
 
-/// Called once per record with the record's offset. -1: written, at an offset that the log no
-/// longer knows.
-using DeliveryCallback = Callback<Result<int64_t>>;
+/// What is kept of a record beside its bytes in a batch.
+struct QueuedRecord {
+  Callback<Result<Delivery>> done = nullptr;
+  size_t charged_bytes = 0;
+  bool names_partition = false;  // the program has chosen the partition
+};
 
 class PartitionQueue {
  public:
@@ -44,8 +51,7 @@ class PartitionQueue {
 
   // ---- in ----
   /// A batch expires with its first record.
-  void Add(const storage::Record& record, size_t charged_bytes, DeliveryCallback done,
-           int64_t now_us, int64_t expires_us);
+  void Add(const storage::Record& record, QueuedRecord queued, int64_t now_us, int64_t expires_us);
   /// The open batch need not wait for more.
   void Flush();
   void SetIdentity(const ProducerIdentity& identity);
@@ -68,6 +74,9 @@ class PartitionQueue {
   void GiveUpWaiting(const Error& why);
   /// Gives up everything, whatever is under way.
   void FailAll(const Error& error);
+  /// Gives all records back as they were sent to `where`, or none if any may be in the log.
+  /// REQUIRES: !has_batches_in_flight().
+  std::vector<Intake::Pending> TakeUnwritten(const TopicPartition& where);
 
   // ---- out ----
   struct Try {
@@ -82,6 +91,7 @@ class PartitionQueue {
   bool needs_identity() const {
     return options_.idempotent && !identity_.has_value() && !batches_.empty();
   }
+  bool has_batches_in_flight() const { return in_flight_ > 0; }
   bool empty() const { return batches_.empty(); }
   /// The youngest batch still takes a record of that size.
   bool HasRoomFor(size_t charged_bytes) const;
@@ -90,8 +100,8 @@ class PartitionQueue {
 
   /// A batch that is through: every callback gets its offset, or the error.
   struct Finished {
-    std::vector<DeliveryCallback> callbacks;
-    Result<int64_t> base_offset = int64_t{0};
+    std::vector<QueuedRecord> records;
+    Result<int64_t> base_offset = int64_t{0};  // -1: the log no longer knows it
     size_t charged_bytes = 0;
   };
   /// In the order of the records.
@@ -114,7 +124,8 @@ class PartitionQueue {
     int64_t opened_us = 0;
     int64_t expires_us = 0;
     size_t charged_bytes = 0;
-    std::vector<DeliveryCallback> callbacks;
+    size_t records_bytes = 0;  // before compression; known once it is encoded
+    std::vector<QueuedRecord> records;
   };
 
   bool has_open_batch() const { return !batches_.empty() && batches_.back().state == State::kOpen; }
@@ -124,6 +135,13 @@ class PartitionQueue {
   /// False: it could not be encoded, and was given up.
   bool Encode(Batch* batch);
   void Number(Batch* batch);
+  static void Append(Batch* batch, const storage::Record& record, QueuedRecord queued);
+  static std::vector<storage::Record> RecordsOf(const Batch& batch);
+  static bool MaySplit(const Batch& batch);
+  /// Replaces the batch at `index` by its halves. REQUIRES: MaySplit.
+  void Split(size_t index);
+  /// False: smaller batches would not help.
+  bool SplitRefused(const Batch& batch, ErrorCode code);
   Batch* FindInFlight(int64_t number);
   bool IsOldestUnfinished(const Batch& batch) const;
   static Error FateUnknown(const Error& error);
@@ -154,6 +172,8 @@ class PartitionQueue {
   bool renumber_ = false;  // a numbered batch was given up
   bool flushing_ = false;  // until the open batch is sent
   bool stopped_ = false;   // a batch has failed under stop_at_failure
+  bool probing_ = false;   // a refused batch was split: one is sent at a time, until one is taken
+  size_t learnt_limit_ = SIZE_MAX;  // half of the records_bytes that the topic has refused
   std::string leader_;
   int64_t retry_at_us_ = 0;
   int64_t throttled_us_ = 0;

@@ -82,6 +82,11 @@ bool Producer::Close(int64_t timeout_ms) {
   return through;
 }
 
+Status Producer::TakeFirstFailure() {
+  TRY(core_.fork_guard.Check());
+  return impl_->TakeFirstFailure();
+}
+
 int64_t Producer::under_way() const {
   return core_.fork_guard.inherited() ? 0 : impl_->under_way();
 }

@@ -1,6 +1,7 @@
 #include "client/producer/producer_impl.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <set>
 
@@ -20,10 +21,6 @@ Intake::Pending Producer::Impl::MakePending(const std::string& topic, Record rec
                                             Callback<Result<Delivery>> done,
                                             std::optional<int32_t> partition) {
   if (record.timestamp_ms <= 0) record.timestamp_ms = core_.loop.WallNowMs();
-  if (!done) {
-    has_records_without_callback_.store(true, std::memory_order_relaxed);
-    done = [](const Result<Delivery>&) {};
-  }
   const size_t charged_bytes = Intake::ChargeFor(record);
   return {.topic = topic,
           .record = std::move(record),
@@ -68,9 +65,9 @@ bool Producer::Impl::Admit(Intake::Pending* pending, int64_t wait_ms) {
 
 void Producer::Impl::Refuse(Intake::Pending pending, Error error) {
   intake_.CountRefused();
-  core_.loop.Post([self = shared_from_this(), done = std::move(pending.done),
-                   error = std::move(error)]() mutable {
-    done(std::move(error));
+  core_.loop.Post([self = shared_from_this(), topic = std::move(pending.topic),
+                   done = std::move(pending.done), error = std::move(error)]() mutable {
+    self->Fail(topic, done, error);
     self->intake_.Through(1, 0);
   });
 }
@@ -112,15 +109,21 @@ void Producer::Impl::Open() {
 }
 
 void Producer::Impl::Close() {
-  if (closed_) return;
+  if (closed_) return failures_->Flush();
   closed_ = true;
   core_.metadata.StopListening(listener_);
   for (const auto& [name, topic] : topics_) core_.metadata.Unfollow(name);
-  if (const int64_t left = under_way(); left > 0 && has_records_without_callback_) {
-    core_.Warn("a producer was closed before " + std::to_string(left) +
-               " of its records were acknowledged, and they may be lost; call Flush first");
-  }
-  FailAll({ErrorCode::kShuttingDown, "the producer was closed before the record was acknowledged"});
+  failures_->WarnOfClose([this] {
+    FailAll(
+        {ErrorCode::kShuttingDown, "the producer was closed before the record was acknowledged"});
+  });
+}
+
+void Producer::Impl::Fail(const std::string& topic, Callback<Result<Delivery>>& done,
+                          const Error& error) {
+  failures_->KeepIfFirst(error);
+  if (done) return done(error);
+  if (!transactional_) failures_->Warn(topic, error);  // a transaction's Commit returns the error
 }
 
 void Producer::Impl::FailAll(const Error& error) {
@@ -140,15 +143,16 @@ void Producer::Impl::TakeIn() {
   std::set<std::string> touched;
   for (Intake::Pending& pending : taken.records) {
     if (given_up_.has_value()) {
-      pending.done(*given_up_);
+      Fail(pending.topic, pending.done, *given_up_);
       intake_.Through(1, pending.charged_bytes);
       continue;
     }
     if (pending.charged_bytes + kRequestOverhead > options_.max_request_bytes) {
-      pending.done(Error{ErrorCode::kRecordTooLarge,
-                         "the record has " + std::to_string(pending.charged_bytes) +
-                             " bytes, more than a request of " +
-                             std::to_string(options_.max_request_bytes) + " can carry"});
+      Fail(pending.topic, pending.done,
+           {ErrorCode::kRecordTooLarge, "the record has " + std::to_string(pending.charged_bytes) +
+                                            " bytes, more than a request of " +
+                                            std::to_string(options_.max_request_bytes) +
+                                            " can carry"});
       intake_.Through(1, pending.charged_bytes);
       continue;
     }
@@ -184,9 +188,11 @@ void Producer::Impl::OnMetadata(const std::string& name) {
 }
 
 void Producer::Impl::PlaceWaiting(const std::string& name, Topic* topic) {
-  if (topic->waiting.empty()) return;
   const std::optional<int32_t> count = core_.metadata.PartitionCount(name);
-  if (count.has_value() && *count > 0) {
+  const bool may_place =
+      count.value_or(0) > 0 && ReclaimFromRemoved(topic, static_cast<size_t>(*count));
+  if (topic->waiting.empty()) return;
+  if (may_place) {
     topic->count = static_cast<size_t>(*count);
     for (auto i = static_cast<int32_t>(topic->partitions.size()); i < *count; ++i) {
       topic->partitions.push_back(std::make_unique<Partition>(
@@ -223,6 +229,38 @@ void Producer::Impl::PlaceWaiting(const std::string& name, Topic* topic) {
   if (!topic->waiting.empty()) core_.metadata.Want(name);
 }
 
+/// The unwritten records of removed partitions wait again, before the newer ones. False: some are
+/// still in flight, and newer records of their keys must not overtake them.
+bool Producer::Impl::ReclaimFromRemoved(Topic* topic, size_t count) {
+  bool has_all = true;
+  for (size_t i = count; i < topic->partitions.size(); ++i) {
+    Partition& partition = *topic->partitions[i];
+    if (partition.queue.empty() || !IsRemoved(partition)) continue;
+    if (partition.queue.has_batches_in_flight()) {
+      has_all = false;
+      continue;
+    }
+    const TopicPartition& where = partition.where;
+    std::vector<Intake::Pending> reclaimed = partition.queue.TakeUnwritten(where);
+    topic->waiting.insert(topic->waiting.begin(), std::make_move_iterator(reclaimed.begin()),
+                          std::make_move_iterator(reclaimed.end()));
+    topic->flushing = true;
+    partition.queue.GiveUpWaiting(
+        {ErrorCode::kUnknownTopic, "topic '" + where.topic +
+                                       "' was deleted and recreated, without partition " +
+                                       std::to_string(where.partition)});
+    Deliver(&partition);
+  }
+  return has_all;
+}
+
+bool Producer::Impl::IsRemoved(const Partition& partition) const {
+  const TopicPartition& where = partition.where;
+  const std::optional<int32_t> count = core_.metadata.PartitionCount(where.topic);
+  return count.has_value() && where.partition >= *count &&
+         partition.topic_id != core_.metadata.TopicId(where.topic);
+}
+
 /// A partition that we know nothing of may have been made since we last asked.
 bool Producer::Impl::MayBeNew(int32_t count, const Intake::Pending& pending) const {
   const int64_t sent_us = pending.expires_us - options_.delivery_timeout_ms * 1000;
@@ -233,7 +271,7 @@ void Producer::Impl::FailWaiting(Topic* topic, int64_t until_us, const Error& er
   while (!topic->waiting.empty() && topic->waiting.front().expires_us <= until_us) {
     Intake::Pending failed = std::move(topic->waiting.front());
     topic->waiting.pop_front();
-    failed.done(error);
+    Fail(failed.topic, failed.done, error);
     intake_.Through(1, failed.charged_bytes);
   }
 }
@@ -268,25 +306,19 @@ Producer::Impl::Partition* Producer::Impl::Choose(Topic* topic, const Intake::Pe
 void Producer::Impl::Place(Topic* topic, Intake::Pending pending) {
   Partition* partition = Choose(topic, pending);
   if (partition == nullptr) {
-    pending.done(Error{ErrorCode::kUnknownTopic, "topic '" + pending.topic + "' has no partition " +
-                                                     std::to_string(*pending.partition) +
-                                                     "; they count from 0 to " +
-                                                     std::to_string(topic->count - 1)});
+    Fail(pending.topic, pending.done,
+         {ErrorCode::kUnknownTopic,
+          "topic '" + pending.topic + "' has no partition " + std::to_string(*pending.partition) +
+              "; they count from 0 to " + std::to_string(topic->count - 1)});
     intake_.Through(1, pending.charged_bytes);
     return;
   }
   partition->queue.SetThrottledUs(streams_.throttled_us());
-  partition->queue.Add(
-      pending.record, pending.charged_bytes,
-      [done = std::move(pending.done),
-       number = partition->where.partition](Result<int64_t> offset) mutable {
-        if (offset.ok()) {
-          done(Delivery{.partition = number, .offset = *offset});
-        } else {
-          done(offset.error());
-        }
-      },
-      core_.loop.NowUs(), pending.expires_us);
+  partition->queue.Add(pending.record,
+                       {.done = std::move(pending.done),
+                        .charged_bytes = pending.charged_bytes,
+                        .names_partition = pending.partition.has_value()},
+                       core_.loop.NowUs(), pending.expires_us);
 }
 
 std::optional<Error> Producer::Impl::Gone(const Partition& partition) const {
@@ -295,14 +327,7 @@ std::optional<Error> Producer::Impl::Gone(const Partition& partition) const {
   if (core_.metadata.IsGone(where.topic)) {
     return Error{ErrorCode::kUnknownTopic, "there is no topic '" + where.topic + "' any more"};
   }
-  const std::optional<int32_t> count = core_.metadata.PartitionCount(where.topic);
-  if (!count.has_value() || where.partition < *count ||
-      partition.topic_id == core_.metadata.TopicId(where.topic)) {
-    return std::nullopt;
-  }
-  return Error{ErrorCode::kUnknownTopic, "topic '" + where.topic +
-                                             "' was deleted and recreated, without partition " +
-                                             std::to_string(where.partition)};
+  return std::nullopt;
 }
 
 void Producer::Impl::Pump(Partition* partition) {
@@ -340,11 +365,12 @@ void Producer::Impl::Deliver(Partition* partition) {
   for (PartitionQueue::Finished& finished : partition->queue.TakeFinished()) {
     if (finished.base_offset.ok()) ++acknowledged_requests_;
     int64_t index = 0;
-    for (DeliveryCallback& done : finished.callbacks) {
+    for (QueuedRecord& record : finished.records) {
       if (!finished.base_offset.ok()) {
-        done(finished.base_offset.error());
-      } else {
-        done(*finished.base_offset < 0 ? int64_t{-1} : *finished.base_offset + index);
+        Fail(partition->where.topic, record.done, finished.base_offset.error());
+      } else if (record.done) {
+        const int64_t offset = *finished.base_offset < 0 ? -1 : *finished.base_offset + index;
+        record.done(Delivery{.partition = partition->where.partition, .offset = offset});
       }
       ++index;
     }
@@ -357,9 +383,17 @@ void Producer::Impl::OnAnswer(const TopicPartition& where, int64_t number,
   Partition* partition =
       topics_[where.topic].partitions[static_cast<size_t>(where.partition)].get();
   if (reply.ok()) {
+    partition->denied_since_us.reset();
     partition->queue.OnAck(number, reply.value());
   } else {
-    const Failure& failure = reply.failure();
+    Failure failure = reply.failure();
+    if (failure.error.code == ErrorCode::kUnknownTopic && where.partition > 0) {
+      // Only newer metadata tell whether the topic was created again with fewer partitions.
+      const int64_t since_us = partition->denied_since_us.value_or(core_.loop.NowUs());
+      partition->denied_since_us = since_us;
+      failure.retriable = failure.retriable || IsRemoved(*partition) ||
+                          core_.metadata.AsOfUs(where.topic) < since_us;
+    }
     if (failure.error.code == ErrorCode::kNotLeader) {
       core_.metadata.LearnLeader(where, failure.leader_address);
     }

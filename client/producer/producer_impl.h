@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/core.h"
+#include "client/producer/failure_reporter.h"
 #include "client/producer/identity_source.h"
 #include "client/producer/intake.h"
 #include "client/producer/node_streams.h"
@@ -57,6 +58,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   void BeginTransaction(const ProducerIdentity& identity);
   /// Fails the records that are under way, and all that come before the next transaction.
   void GiveUpTransaction(const Error& why);
+  Status TakeFirstFailure() { return failures_->TakeFirst(); }
   void Shut() { intake_.Shut(); }
   int64_t under_way() const { return intake_.under_way(); }
   int64_t acknowledged_requests() const { return acknowledged_requests_.load(); }
@@ -77,6 +79,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
     PartitionQueue queue;
     Executor::TimerId timer = 0;
     uint64_t identity_generation = 0;
+    std::optional<int64_t> denied_since_us;  // nodes have answered that it does not exist
   };
   struct Topic {
     std::vector<std::unique_ptr<Partition>> partitions;
@@ -87,10 +90,15 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   };
 
   bool Admit(Intake::Pending* pending, int64_t wait_ms);
+  /// Every record that fails comes here.
+  void Fail(const std::string& topic, Callback<Result<Delivery>>& done, const Error& error);
   void FailAll(const Error& error);
   void TakeIn();
   void OnMetadata(const std::string& name);
   void PlaceWaiting(const std::string& name, Topic* topic);
+  bool ReclaimFromRemoved(Topic* topic, size_t count);
+  /// Its topic was created again without it.
+  bool IsRemoved(const Partition& partition) const;
   bool MayBeNew(int32_t count, const Intake::Pending& pending) const;
   void Place(Topic* topic, Intake::Pending pending);
   Partition* Choose(Topic* topic, const Intake::Pending& pending);
@@ -112,7 +120,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
 
   Intake intake_;
   std::atomic<int64_t> acknowledged_requests_ = 0;
-  std::atomic<bool> has_records_without_callback_ = false;
+  const std::shared_ptr<FailureReporter> failures_ = std::make_shared<FailureReporter>(core_);
 
   // The loop's.
   std::map<std::string, Topic> topics_;

@@ -62,6 +62,10 @@ class TransactionalProducer::Impl {
   const ForkGuard& fork_guard() const { return core_.fork_guard; }
 
   void Close() {
+    if (transaction_.has_begun() && !end_was_requested_) {
+      core_.Warn("the open transaction of '" + options_.transactional_id +
+                 "' is aborted with all its records, because its producer ends; call Commit first");
+    }
     // Readers would wait for the transaction until its time-out.
     if (transaction_.has_begun()) (void)Abort(core_.options.try_timeout_ms);
     transaction_.Close({ErrorCode::kShuttingDown, "the producer is closed"});
@@ -92,6 +96,7 @@ class TransactionalProducer::Impl {
     TRY(fork_guard().Check());
     const TimeLeft left(core_, timeout_ms);
     const std::lock_guard lock(ending_);
+    end_was_requested_ = true;
     for (;;) {
       TRY_ASSIGN(const OpenTransaction::CommitStep step, transaction_.NextCommitStep());
       switch (step.kind) {
@@ -106,6 +111,7 @@ class TransactionalProducer::Impl {
     TRY(fork_guard().Check());
     const TimeLeft left(core_, timeout_ms);
     const std::lock_guard lock(ending_);
+    end_was_requested_ = true;
     TRY(transaction_.BeginAbort());
     // Batches on their way need not be awaited: their epoch ends with the transaction.
     records_.GiveUpTransaction({ErrorCode::kTransactionAborted, "the transaction was aborted"});
@@ -130,6 +136,7 @@ class TransactionalProducer::Impl {
   void BeginNext(const ProducerIdentity& identity) {
     identity_ = identity;
     commit_in_doubt_ = false;
+    end_was_requested_ = false;
     records_.BeginTransaction(identity);
     transaction_.BeginNext();
   }
@@ -219,7 +226,8 @@ class TransactionalProducer::Impl {
   // Under ending_, which Commit and Abort hold throughout.
   std::mutex ending_;
   ProducerIdentity identity_;
-  bool commit_in_doubt_ = false;  // an End that commits has an unknown fate
+  bool commit_in_doubt_ = false;    // an End that commits has an unknown fate
+  bool end_was_requested_ = false;  // Commit or Abort was called for this transaction
 
   Producer producer_;  // ends first, since its callbacks use the fields above
   Producer::Impl& records_;

@@ -122,6 +122,11 @@ class Consumer {
   /// Transient errors (no leader, a broken connection) are retried.
   Result<ConsumedRecords> Poll(int64_t timeout_ms);
 
+  /// Poll for work that must end in time, such as a transaction: it returns at most `max_records`,
+  /// and the position stays before the others. The bound holds while one thread polls at a time.
+  /// kInvalidArgument: `max_records` is below 1.
+  Result<ConsumedRecords> PollAtMost(int32_t max_records, int64_t timeout_ms);
+
   /// Ends a Poll that waits, or else the next one: it returns no records. Not from a signal
   /// handler.
   void Wakeup();

@@ -50,6 +50,9 @@ struct GroupConsumerOptions {
   RebalanceCallback on_assign = nullptr;  // before their first record: the place for Seek
   RebalanceCallback on_revoke = nullptr;  // while their offsets can still be committed
   RebalanceCallback on_lost = nullptr;    // others may read them already, and commits fail
+  /// A Poll returns at most so many records: 1 or more. The work on them must fit into
+  /// max_poll_interval_ms, and into the time-out of their transaction.
+  int32_t max_poll_records = 500;
 };
 
 class GroupConsumer {
@@ -62,8 +65,9 @@ class GroupConsumer {
   GroupConsumer(const GroupConsumer&) = delete;
   GroupConsumer& operator=(const GroupConsumer&) = delete;
 
-  /// The next records of some partition; none when the timeout has passed, or after Wakeup. Only a
-  /// rebalance, with its callbacks and its commit, can make it take longer.
+  /// The next records of some partition, at most max_poll_records; none when the timeout has
+  /// passed, or after Wakeup. Only a rebalance, with its callbacks and its commit, can make it take
+  /// longer.
   ///
   /// kOffsetOutOfRange, kDataCorrupt and kPermissionDenied of one partition come again each second,
   /// until Seek or Pause; the other partitions go on. An error of the membership comes for good:

@@ -61,6 +61,10 @@ struct SecurityOptions {
   std::function<Result<AccessToken>()> token_callback = nullptr;
 };
 
+/// For ClientOptions::bootstrap: the addresses of $JANGADA_BOOTSTRAP, which are separated by
+/// commas, or else the default. The command line and the Python package read the same variable.
+std::vector<std::string> BootstrapFromEnvironment();
+
 struct ClientOptions {
   /// host:port of some nodes; the others are learnt from them.
   std::vector<std::string> bootstrap = {"127.0.0.1:7092"};
@@ -78,8 +82,8 @@ struct ClientOptions {
   /// ASCII. Empty: it has none.
   std::string client_id = {};
   /// Gets a sentence about what no call can return: a group's topic that does not exist, records
-  /// without a callback that a producer gives up at its end. It runs on any thread, also on several
-  /// at once, and must neither block nor call the client. Unset: the sentence goes to stderr.
+  /// without a callback that have failed. It runs on any thread, also on several at once, and must
+  /// neither block nor call the client. Unset: the sentence goes to stderr.
   std::function<void(const std::string&)> on_warning = nullptr;
 };
 
@@ -97,9 +101,8 @@ struct ProducerOptions {
   bool idempotent = true;
   Compression compression = Compression::kNone;  // kNone, kGzip, kLz4 or kZstd
   int64_t linger_ms = 5;  // how long an unfilled batch waits for more; 0: not at all
-  /// A batch of this size, before compression, is sent. Not more than the topic's
-  /// max.message.bytes (1 MiB, unless configured): a batch above it is refused with all its
-  /// records.
+  /// A batch of this size, before compression, is sent. One that exceeds the topic's
+  /// max.message.bytes is split, and the partition's later batches are smaller.
   size_t batch_bytes = 64 << 10;
   /// Batches of one partition in flight at once, 1 to 5. However many, they stay in order.
   int max_in_flight = 5;
@@ -151,6 +154,8 @@ struct ConsumerOptions {
   int64_t max_retry_backoff_ms = 100;
   OutOfRangePolicy out_of_range = OutOfRangePolicy::kFail;
   Isolation isolation = Isolation::kReadCommitted;
+  /// ClientOptions::on_warning hears of each jump that `out_of_range` causes.
+  bool warn_out_of_range = true;
 };
 
 /// kInvalidArgument says which option is invalid: ten years are the longest time. No

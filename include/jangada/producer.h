@@ -44,12 +44,12 @@ class Producer {
   /// options' partitioner; records without a key fill a batch of one partition, then of
   /// another. Blocks while buffer_bytes are in flight, up to max_block_ms.
   ///
-  /// `done` is called once, on the client's thread (nullptr: no callback); callbacks of
-  /// one partition come in the order of Send, but for records that are refused before they have a
-  /// partition. Errors: kUnknownTopic,
-  /// kRecordTooLarge, kThrottled (there was no space in time; not written), kUnavailable
-  /// (not written), kTimeout (may have been written), kShuttingDown (closed; may have been
-  /// written), kInvalidArgument (the producer's options), and the broker's own.
+  /// `done` is called once, on the client's thread; with nullptr, a failure goes to
+  /// ClientOptions::on_warning. Callbacks of one partition come in the order of Send, but for
+  /// records that are refused before they have a partition. Errors: kUnknownTopic, kRecordTooLarge,
+  /// kThrottled (there was no space in time; not written), kUnavailable (not written), kTimeout
+  /// (may have been written), kShuttingDown (closed; may have been written), kInvalidArgument (the
+  /// producer's options), and the broker's own.
   void Send(const std::string& topic, Record record, Callback<Result<Delivery>> done,
             std::optional<int32_t> partition = std::nullopt);
 
@@ -64,12 +64,18 @@ class Producer {
                              std::optional<int32_t> partition = std::nullopt);
 
   /// Sends at once what waits for more, and blocks until every record is complete (acknowledged or
-  /// failed). False: some are still in flight after the timeout. Not from a callback.
+  /// failed). False: some are still in flight after the timeout. True does not mean that they were
+  /// written: call TakeFirstFailure. Not from a callback.
   bool Flush(int64_t timeout_ms);
 
   /// Flush, then the end: what is still in flight fails, and so does every later Send, with
   /// kShuttingDown. Returns the result of Flush. Not from a callback.
   bool Close(int64_t timeout_ms);
+
+  /// The error of the first record that has failed since the last call, with or without a callback.
+  /// If there is none after Close, or after a Flush that returned true, all those records were
+  /// acknowledged. Does not block.
+  Status TakeFirstFailure();
 
   /// Records sent but not complete. Does not block.
   int64_t under_way() const;

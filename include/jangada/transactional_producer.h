@@ -54,8 +54,8 @@ class TransactionalProducer {
   static Result<std::unique_ptr<TransactionalProducer>> Make(Client& client,
                                                              TransactionOptions options,
                                                              int64_t timeout_ms);
-  /// Tries to abort an open transaction, for at most the client's try_timeout_ms. Not while another
-  /// thread is in a call.
+  /// Tries to abort an open transaction, for at most the client's try_timeout_ms, with a warning
+  /// if neither Commit nor Abort was called for it. Not while another thread is in a call.
   ~TransactionalProducer();
   TransactionalProducer(const TransactionalProducer&) = delete;
   TransactionalProducer& operator=(const TransactionalProducer&) = delete;

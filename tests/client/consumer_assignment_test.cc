@@ -129,6 +129,18 @@ TEST(ReadAheadTest, WhatOneThreadHasTakenIsShownThoughAnotherPausesMeanwhile) {
   EXPECT_EQ(ahead.GiveBack(t), std::nullopt);
 }
 
+TEST(ReadAheadTest, AJumpOfTheFetcherPassesNoRecordThatAPollPutsBack) {
+  const TopicPartition t{"t", 0};
+  ReadAhead ahead;
+  ahead.Assign(t, 1, 0);
+  ahead.Push({.where = t, .generation = 1, .from = 0, .end = 10, .batches = {}});
+  ReadAhead::Piece piece = *ahead.Take(0);
+  ahead.GoOnAt(t, 50);
+  ASSERT_TRUE(ahead.PutBack(&piece, 4));
+  ahead.GoOnAt(t, 50);
+  EXPECT_EQ(ahead.position(t), 4);
+}
+
 TEST_F(ConsumerAssignmentTest, WhoDoesNotWaitForRecordsStillDoesNotAskWithoutEnd) {
   CreateTopic("t", 1, NodeId(1));
   Consumer consumer(*client_, {.max_wait_ms = 0});

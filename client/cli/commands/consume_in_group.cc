@@ -51,7 +51,8 @@ class Share {
         beginning_(beginning),
         generation_(generation),
         consumer_(context.client, {.out_of_range = OutOfRangePolicy::kEarliest,
-                                   .isolation = IsolationOf(options)}) {}
+                                   .isolation = IsolationOf(options),
+                                   .warn_out_of_range = false}) {}
 
   void Assign(const GroupOffset& committed) {
     const ReadRange range = RangeOf(committed.where);

@@ -24,13 +24,12 @@ class PartitionQueueTest : public testing::Test {
   void Add(int records) {
     for (int i = 0; i < records; ++i) {
       const int name = added_++;
-      queue_->Add(
-          {.timestamp_ms = 1, .value = std::to_string(name)}, 10,
-          [this, name](const Result<int64_t>& offset) {
-            order_.push_back(name);
-            results_.emplace(name, offset);
-          },
-          now_us_, now_us_ + delivery_timeout_us_);
+      const auto note = [this, name](const Result<Delivery>& sent) {
+        order_.push_back(name);
+        results_.emplace(name, sent.ok() ? Result<int64_t>(sent->offset) : sent.error());
+      };
+      queue_->Add({.timestamp_ms = 1, .value = std::to_string(name)},
+                  {.done = note, .charged_bytes = 10}, now_us_, now_us_ + delivery_timeout_us_);
     }
     if (queue_->needs_identity() && first_identity_) {
       first_identity_ = false;
@@ -54,11 +53,11 @@ class PartitionQueueTest : public testing::Test {
   void Deliver() {
     for (auto& finished : queue_->TakeFinished()) {
       int64_t index = 0;
-      for (auto& done : finished.callbacks) {
+      for (auto& record : finished.records) {
         if (finished.base_offset.ok()) {
-          done(*finished.base_offset + index++);
+          record.done(Delivery{.offset = *finished.base_offset + index++});
         } else {
-          done(finished.base_offset.error());
+          record.done(finished.base_offset.error());
         }
       }
     }
@@ -107,9 +106,8 @@ TEST_F(PartitionQueueTest, WhenToldToStopAtAFailureNoLaterRecordIsSentAgain) {
 TEST_F(PartitionQueueTest, BatchesFitTheTopicAndALargeRecordIsCompressed) {
   Start({.linger_ms = 0, .max_batch_bytes = 200});
   Add(30);
-  queue_->Add(
-      {.timestamp_ms = 1, .value = std::string(2'000, 'x')}, 2'100, [](const Result<int64_t>&) {},
-      now_us_, now_us_ + delivery_timeout_us_);
+  queue_->Add({.timestamp_ms = 1, .value = std::string(2'000, 'x')}, {.charged_bytes = 2'100},
+              now_us_, now_us_ + delivery_timeout_us_);
   const auto tries = Tries();
   int records = 0;
   for (const auto& what : tries) {
@@ -118,6 +116,27 @@ TEST_F(PartitionQueueTest, BatchesFitTheTopicAndALargeRecordIsCompressed) {
     records += HeaderOf(what).record_count;
   }
   EXPECT_EQ(records, 31);
+}
+
+TEST_F(PartitionQueueTest, ARefusedBatchIsSplitUnderItsSequencesAndItsFirstHalfGoesAlone) {
+  Start({.linger_ms = 0});
+  Add(8);
+  Fail(Tries().at(0).number, ErrorCode::kRecordTooLarge, false, false);
+  const auto first = Tries();
+  ASSERT_EQ(SequencesOf(first), Sequences{0});
+  queue_->OnAck(first[0].number, {.base_offset = 0});
+  EXPECT_EQ(SequencesOf(Tries()), Sequences{4});
+}
+
+TEST_F(PartitionQueueTest, ABatchThatMayBeWrittenIsNeitherSplitNorGivenBack) {
+  Start({.linger_ms = 0});
+  Add(8);
+  Fail(Tries().at(0).number, ErrorCode::kTimeout, true);
+  EXPECT_TRUE(queue_->TakeUnwritten({"t", 1}).empty());
+  now_us_ += 1'000'000;
+  Fail(Tries().at(0).number, ErrorCode::kRecordTooLarge, false, false);
+  Deliver();
+  EXPECT_EQ(results_.at(7).error().code, ErrorCode::kTimeout);
 }
 
 TEST_F(PartitionQueueTest, AtMostFiveBatchesAreUnderWayInOrder) {
@@ -181,9 +200,8 @@ TEST_F(PartitionQueueTest, RecordsOfOneBatchShareItsAnswer) {
 TEST_F(PartitionQueueTest, ALargeRecordStartsABatchOfItsOwn) {
   Start({.linger_ms = 1000, .batch_bytes = 100, .delivery_timeout_ms = 10'000});
   Add(1);
-  queue_->Add(
-      {.value = std::string(5000, 'x')}, 5000, [](const Result<int64_t>&) {}, now_us_,
-      now_us_ + 10'000'000);
+  queue_->Add({.value = std::string(5000, 'x')}, {.charged_bytes = 5000}, now_us_,
+              now_us_ + 10'000'000);
   const auto tries = Tries();
   ASSERT_EQ(tries.size(), 2U) << "both are full: the first has no room left, the second is large";
   EXPECT_EQ(HeaderOf(tries[0]).record_count, 1);
