@@ -11,6 +11,7 @@ if(NOT JANGADA_SANITIZED)
 
   jangada_python_test(go_example_test LABELS docs downloads)
   jangada_python_test(pages_test)
+  jangada_python_test(readers_test LABELS docs downloads)
   jangada_python_test(recipes_test LABELS docs downloads)
   jangada_python_test(tutorial_test LABELS docs downloads)
 endif()

@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
+from tests.docs import topic_with_holes as holes
 from tests.fixture.local_cluster import ROOT, Cluster, wait_until
 from tests.server.console.console_client import Client
 
@@ -87,6 +88,10 @@ class GoExampleTest(unittest.TestCase):
         self.assertIn(f"offsets {end + 1} to {end + 1} of partition {first} were deleted", self.lines("d.err")[-1])
 
         self.check_that_two_workers_accept_each_payment_and_reject_the_rest()
+
+        with Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
+            holes.fill(cluster, "payments")
+            self.assertEqual(holes.read_with(self.folder / "bin" / "member", cluster.addresses()), holes.PAYMENTS)
 
     def check_that_two_workers_accept_each_payment_and_reject_the_rest(self) -> None:
         """No test of its own, which would build the programs again. One payment is there already."""

@@ -142,5 +142,5 @@ class ServiceTest(unittest.TestCase):
             code = self.of("python")[0][2] + "first = log_pb2.ProduceResponse()\n" + "".join(readers("python"))
             code = workshop.with_ports_of(cluster, code.replace("assert read == 1004", "assert read == 2"))
             printed = workshop.run(workshop.python_clients.with_clients(), "-c", code, timeout=60)
-            self.assertIn("1 records from b'new'", printed)
+            self.assertIn("[b'new'] come first", printed)
             self.assertIn("2 orders were billed", printed)

@@ -4,12 +4,15 @@ Each block installs a client, runs a producer and runs a consumer. scripts/lib/t
 """
 
 import os
+import pathlib
 import re
 import shlex
 import shutil
 import subprocess
+import tempfile
 import unittest
 
+from tests.docs import topic_with_holes as holes
 from tests.docs import workshop
 from tests.interop import examples
 
@@ -40,11 +43,22 @@ class KafkaExamplesTest(unittest.TestCase):
         examples.play({"topic": topic, "partitions": 0, "producer": shlex.split(producer),
                        "consumer": shlex.split(consumer)})
 
+    def read_through_holes(self, installer: str, topic: str) -> list[str]:
+        *command, source = shlex.split(blocks()[installer][-1])
+        cluster = self.enterContext(workshop.harness.Cluster(nodes=1, settings=holes.SETTINGS))
+        holes.fill(cluster, topic)
+        copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), os.path.basename(source))
+        copy.write_text((FOLDER / source).read_text().replace("localhost:9092", cluster.addresses("kafka")))
+        return holes.read_with("env", "PYTHONUNBUFFERED=1", *command, copy)
+
     def test_every_block_is_played(self) -> None:
         self.assertEqual(set(blocks()), {"python3", "mvn"})
 
     def test_the_python_pair(self) -> None:
         self.play("python3", "payments")
+        self.assertEqual(self.read_through_holes("python3", "payments"),
+                         ["payment-kept", "payment-aborted", "payment-last"])
 
     def test_the_java_pair(self) -> None:
         self.play("mvn", "keyed-payments")
+        self.assertEqual(self.read_through_holes("mvn", "keyed-payments"), holes.PAYMENTS)

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import time
 
+from tests.docs import topic_with_holes as holes
 from tests.fixture import harness
 from tests.interop import installers, matrix
 from tests.interop.program import SECONDS, Failed, Program
@@ -92,6 +93,14 @@ def run_through_faults(example: Example, cluster: harness.Cluster) -> None:
     check_partitioner(cluster, lines)
 
 
+def read_through_holes(example: Example) -> None:
+    with harness.Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
+        holes.fill(cluster, "payments")
+        read = holes.read_with("node", example.programs / "consumer.js", cluster.addresses(), holes.RECORDS)
+    if read != holes.PAYMENTS:
+        raise Failed(f"of a compacted topic with transactions, the consumer printed {read}")
+
+
 def play(folder: pathlib.Path) -> tuple[dict[str, dict[str, object]], dict[str, str]]:
     """Its column if it ran, or else why it is skipped."""
     example, started, result = Example(FEATURE, folder / FEATURE), time.monotonic(), matrix.WORKS
@@ -99,6 +108,7 @@ def play(folder: pathlib.Path) -> tuple[dict[str, dict[str, object]], dict[str, 
         example.install()
         with harness.Cluster() as cluster:
             run_through_faults(example, cluster)
+        read_through_holes(example)
     except installers.Impossible as error:
         harness.say(f"{FEATURE}: SKIPPED: {error}")
         return {}, {FEATURE: str(error)}

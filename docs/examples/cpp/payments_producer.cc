@@ -81,5 +81,6 @@ int main(int count_of_words, char** words) {
   }
   producer.Close(60'000);
   std::cout << acknowledged << " payments acknowledged, " << failed << " failed\n";
-  return acknowledged == count ? 0 : 1;
+  const jangada::Status sent = producer.TakeFirstFailure();
+  return sent.ok() ? 0 : Fail(sent.error().message);
 }

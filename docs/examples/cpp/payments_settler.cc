@@ -55,6 +55,7 @@ Status Resume(Client& client, Consumer& consumer) {
 
 Status Settle(TransactionalProducer& producer, const ConsumedRecords& polled) {
   for (const Record& payment : polled.records) {
+    if (!payment.value) continue;  // a tombstone
     producer.Send("ledger", {.key = payment.key, .value = payment.value});
     producer.Send("receipts", {.value = "settled " + payment.value.value_or("")});
   }
@@ -86,7 +87,7 @@ int main(int count_of_words, char** words) {
   Consumer consumer(client, {});
   Status going = Resume(client, consumer);
   while (going.ok()) {
-    const auto polled = consumer.Poll(1000);
+    const auto polled = consumer.PollAtMost(500, 1000);  // few enough for one transaction
     if (!polled.ok()) return Fail(polled.error().message);
     if (polled->records.empty()) continue;
     const Status settled = Settle(**producer, *polled);

@@ -69,6 +69,7 @@ Status Work(GroupConsumer& consumer, TransactionalProducer& producer, const std:
     if (!polled.ok()) return polled.error();
     if (polled->records.empty()) continue;
     for (const Record& payment : polled->records) {
+      if (!payment.value) continue;  // a tombstone
       const auto entry = EntryFor(payment, name);
       if (!entry.ok()) return entry.error();
       producer.Send("ledger", {.key = payment.key, .value = *entry});

@@ -6,30 +6,24 @@
 #include <jangada/client.h>
 #include <jangada/producer.h>
 
-#include <atomic>
 #include <iostream>
 #include <string>
 #include <vector>
 
-using jangada::Result;
 using jangada::client::Client;
-using jangada::client::Delivery;
 using jangada::client::Producer;
 
 int main(int argc, char** argv) {
   const std::vector<std::string> nodes(argv + 1, argv + argc);
   const auto client = Client::Make({.bootstrap = nodes}).value();
 
-  std::atomic<bool> failed = false;  // outlives the producer, whose callbacks set it
   Producer producer(*client, {});
   for (std::string order; std::getline(std::cin, order);) {
     const std::string customer = order.substr(0, order.find(' '));
-    producer.Send("orders", {.key = customer, .value = order}, [&](const Result<Delivery>& sent) {
-      if (sent.ok()) return;
-      std::cerr << sent.error().message << "\n";
-      failed = true;
-    });
+    producer.Send("orders", {.key = customer, .value = order}, nullptr);
   }
-  const bool finished = producer.Close(120'000);
-  return finished && !failed ? 0 : 1;
+  producer.Close(120'000);  // what is not acknowledged by then fails
+  const jangada::Status sent = producer.TakeFirstFailure();
+  if (!sent.ok()) std::cerr << sent.error().message << "\n";
+  return sent.ok() ? 0 : 1;
 }

@@ -11,6 +11,7 @@ public class PaymentsConsumer {
     settings.put("bootstrap.servers", "localhost:9092");
     settings.put("group.id", "bookkeeping");
     settings.put("auto.offset.reset", "earliest");
+    settings.put("isolation.level", "read_committed");
     settings.put("key.deserializer", "org.apache.kafka.common.serialization.StringDeserializer");
     settings.put("value.deserializer", "org.apache.kafka.common.serialization.StringDeserializer");
 

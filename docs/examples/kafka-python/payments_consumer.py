@@ -6,12 +6,15 @@ import json
 
 from kafka import KafkaConsumer
 
+# To leave out aborted transactions, add isolation_level='read_committed', which kafka-python 2.0 lacks.
 consumer = KafkaConsumer('payments',
                          bootstrap_servers='localhost:9092',
                          group_id='bookkeeping',
                          auto_offset_reset='earliest',
-                         value_deserializer=lambda value: json.loads(value.decode('utf-8')))
+                         value_deserializer=lambda value: value and json.loads(value.decode('utf-8')))
 
 for message in consumer:
     payment = message.value
+    if not payment:  # a tombstone
+        continue
     print(f"{message.partition}:{message.offset} {payment['account']} {payment['id']} {payment['cents']} cents")

@@ -8,7 +8,6 @@ Ends after COUNT payments. Nodes may die meanwhile: none is missed, none comes t
 """
 
 import itertools
-import json
 import sys
 
 import jangada
@@ -18,8 +17,8 @@ def main(nodes, count):
     with jangada.Client(nodes) as client:
         client.create_topic("payments", partitions=3, replicas=3, exist_ok=True)
         for record in itertools.islice(client.consume("payments", follow=True), int(count)):
-            payment = json.loads(record.value)
-            print(record.partition, record.offset, payment["account"], record.value.decode(), flush=True)
+            account, payment = record.key or b"(no key)", record.value or b"(no value)"
+            print(record.partition, record.offset, account.decode(), payment.decode(), flush=True)
 
 
 if __name__ == "__main__":

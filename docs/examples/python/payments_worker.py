@@ -39,7 +39,8 @@ def main(nodes: str, name: str) -> None:
             try:
                 with producer.transaction(consumer):
                     for record in records:
-                        producer.send("ledger", entry_for(record, name), key=record.key)
+                        if record.value is not None:  # else it is a tombstone
+                            producer.send("ledger", entry_for(record, name), key=record.key)
             except jangada.JangadaError as error:
                 if not error.retriable:
                     raise

@@ -54,7 +54,8 @@ type member struct {
 // logStart asks where a partition begins now: retention and trims move that.
 func logStart(ctx context.Context, c *cluster.Cluster, partition int32) (offset int64, err error) {
 	request := &pb.ListOffsetsRequest{Queries: []*pb.ListOffsetsRequest_Query{{Topic: cluster.Topic, Partition: partition,
-		Position: &pb.ListOffsetsRequest_Query_At{At: pb.OffsetAt_OFFSET_AT_EARLIEST}}}}
+		Position: &pb.ListOffsetsRequest_Query_At{At: pb.OffsetAt_OFFSET_AT_EARLIEST}}},
+		Isolation: pb.Isolation_ISOLATION_READ_COMMITTED}
 	err = c.Call(ctx, func(ctx context.Context, node *grpc.ClientConn) error {
 		response, err := pb.NewLogClient(node).ListOffsets(ctx, request)
 		if err != nil {
