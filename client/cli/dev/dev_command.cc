@@ -56,7 +56,7 @@ Result<int> RunDev(const Output& output, const DevOptions& options) {
   const bool is_relayed = std::ranges::count(schedule.kinds(), dev::FaultKind::kCut) > 0;
   const Status created = cluster.Create(options.nodes, network, is_relayed);
   if (const std::optional<int> interrupted = supervisor->outcome()) return *interrupted;
-  TRY(created);
+  if (!created.ok()) return created.error();
 
   if (has_faults) std::cerr << "jangada dev: faults follow --seed " << schedule.seed() << "\n";
   const std::string addresses = AddressesOf(cluster, directory.path(), output.json);

@@ -13,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+// NOLINTBEGIN(bugprone-unused-return-value): Asio also returns the error_code that it has set.
 namespace jangada::client::dev {
 namespace {
 
@@ -167,3 +168,4 @@ void Network::SetCutting(bool on) {
 int64_t Network::cuts(Api api) const { return impl_->cuts[static_cast<size_t>(api)].count; }
 
 }  // namespace jangada::client::dev
+// NOLINTEND(bugprone-unused-return-value)
