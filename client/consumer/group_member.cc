@@ -328,7 +328,8 @@ class GroupMember::Impl {
     Leave();
     End({ErrorCode::kFailedPrecondition,
          "the consumer left group '" + options_.group + "', since it did not poll for " +
-             std::to_string(most_ms) + " ms; poll more often, or raise max_poll_interval_ms"});
+             std::to_string(most_ms) +
+             " ms; poll more often or fewer records, or raise max_poll_interval_ms"});
   }
 
   void End(const Error& why) {

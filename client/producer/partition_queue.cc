@@ -18,6 +18,9 @@ int32_t AdvanceSequence(int32_t sequence, int32_t count) {
                               0x7fffffffU);
 }
 
+/// Then full batches are tried again, since the topic's limit may have been raised.
+constexpr int64_t kLearntLimitUs = 60'000'000;
+
 /// The node has refused the batch for what it holds.
 bool IsAboutRecords(ErrorCode code) {
   return code == ErrorCode::kRecordTooLarge || code == ErrorCode::kInvalidArgument ||
@@ -151,10 +154,11 @@ void PartitionQueue::Split(size_t index) {
   }
 }
 
-bool PartitionQueue::SplitRefused(const Batch& batch, ErrorCode code) {
+bool PartitionQueue::SplitRefused(const Batch& batch, ErrorCode code, int64_t now_us) {
   if (!IsAboutRecords(code) || !MaySplit(batch)) return false;
   if (code == ErrorCode::kRecordTooLarge) {
     learnt_limit_ = std::min(learnt_limit_, batch.records_bytes / 2);
+    learnt_until_us_ = now_us + kLearntLimitUs;
   } else if (options_.stop_at_failure) {
     return false;  // the bad record would stop the partition all the same
   }
@@ -176,6 +180,7 @@ std::optional<PartitionQueue::Try> PartitionQueue::Next(int64_t now_us) {
   if (draining_ || needs_identity() || in_flight_ >= max_in_flight || now_us < retry_at_us_) {
     return std::nullopt;
   }
+  if (now_us >= learnt_until_us_) learnt_limit_ = SIZE_MAX;
   for (size_t i = 0; i < batches_.size(); ++i) {
     while (batches_[i].records_bytes > learnt_limit_ && MaySplit(batches_[i])) Split(i);
     Batch& batch = batches_[i];
@@ -264,7 +269,7 @@ void PartitionQueue::OnFailure(int64_t number, const Failure& failure, int64_t n
   draining_ = true;
   if (!final_error.has_value()) {
     RetryLater(now_us);
-  } else if (!SplitRefused(*batch, final_error->code)) {
+  } else if (!SplitRefused(*batch, final_error->code, now_us)) {
     GiveUp(batch, batch->maybe_written ? FateUnknown(*final_error) : *final_error);
   }
   Settle();
@@ -370,11 +375,12 @@ void PartitionQueue::FailAll(const Error& error) {
 std::vector<Intake::Pending> PartitionQueue::TakeUnwritten(const TopicPartition& where) {
   CHECK_EQ(in_flight_, 0);
   if (has_open_batch()) Encode(&batches_.back());
-  const auto is_unwritten = [](const Batch& batch) {
-    return batch.state == State::kWaiting && !batch.maybe_written;
-  };
+  const auto waits = [](const Batch& batch) { return batch.state == State::kWaiting; };
   std::vector<Intake::Pending> taken;
-  if (!std::ranges::all_of(batches_, is_unwritten)) return taken;
+  // The log takes sequences in their order, so it lacks all that follow an unwritten batch.
+  if (empty() || batches_.front().maybe_written || !std::ranges::all_of(batches_, waits)) {
+    return taken;
+  }
   for (Batch& batch : batches_) {
     std::vector<storage::Record> records = RecordsOf(batch);
     for (size_t i = 0; i < records.size(); ++i) {

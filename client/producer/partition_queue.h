@@ -141,7 +141,7 @@ class PartitionQueue {
   /// Replaces the batch at `index` by its halves. REQUIRES: MaySplit.
   void Split(size_t index);
   /// False: smaller batches would not help.
-  bool SplitRefused(const Batch& batch, ErrorCode code);
+  bool SplitRefused(const Batch& batch, ErrorCode code, int64_t now_us);
   Batch* FindInFlight(int64_t number);
   bool IsOldestUnfinished(const Batch& batch) const;
   static Error FateUnknown(const Error& error);
@@ -174,6 +174,7 @@ class PartitionQueue {
   bool stopped_ = false;   // a batch has failed under stop_at_failure
   bool probing_ = false;   // a refused batch was split: one is sent at a time, until one is taken
   size_t learnt_limit_ = SIZE_MAX;  // half of the records_bytes that the topic has refused
+  int64_t learnt_until_us_ = 0;
   std::string leader_;
   int64_t retry_at_us_ = 0;
   int64_t throttled_us_ = 0;

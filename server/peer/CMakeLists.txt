@@ -1,7 +1,7 @@
 # Connections between nodes: the transport that server/replication/transport.h asks for, over gRPC.
 # What travels between nodes, without the gRPC that carries it.
 jangada_library(jangada_wire
-  SOURCES address_round.cc append_frame.cc outbox.cc wire.cc
+  SOURCES address_round.cc append_frame.cc heartbeat_wire.cc outbox.cc wire.cc
   PUBLIC jangada_raft
   PRIVATE jangada_messages)
 

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "server/peer/append_frame.h"
+#include "server/peer/heartbeat_wire.h"
 
 namespace jangada::server::wire {
 namespace {
@@ -152,25 +153,6 @@ void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   out->set_bad_link(condition.bad_link);
   if (status.generation.lineage.IsZero()) return;
   EncodeGeneration(status.generation, out->mutable_generation());
-}
-
-void EncodeHeartbeatBatch(const HeartbeatBatch& heartbeats, v1::PeerHeartbeatBatch* out) {
-  out->set_shard(heartbeats.lane);
-  out->set_shards(heartbeats.lanes);
-  if (heartbeats.sender_shards != heartbeats.lanes)
-    out->set_sender_shards(heartbeats.sender_shards);
-  out->set_round(heartbeats.round);
-  out->set_whole(heartbeats.whole);
-  out->set_heard_round(heartbeats.heard_round);
-  for (const HeartbeatBatch::Led& line : heartbeats.led) {
-    out->add_led_group(line.group.value());
-    out->add_led_term(line.term);
-  }
-  for (const HeartbeatBatch::Followed& line : heartbeats.followed) {
-    out->add_followed_group(line.group.value());
-    out->add_followed_term(line.term);
-    out->add_followed_commit(line.commit);
-  }
 }
 
 // ---- in ----
@@ -365,34 +347,6 @@ std::optional<NodeStatus> DecodeStatus(NodeId from, const v1::PeerStatus& status
     const uint32_t place = status.lagging_place(i);
     if (place >= out.leaders.size() || status.lagging_node(i) < 1) return std::nullopt;
     out.leaders[place].lagging.push_back(NodeId(status.lagging_node(i)));
-  }
-  return out;
-}
-
-std::optional<HeartbeatBatch> DecodeHeartbeatBatch(const v1::PeerHeartbeatBatch& heartbeats) {
-  const int led = heartbeats.led_group_size();
-  const int followed = heartbeats.followed_group_size();
-  if (heartbeats.led_term_size() != led || heartbeats.followed_term_size() != followed ||
-      heartbeats.followed_commit_size() != followed) {
-    return std::nullopt;
-  }
-  HeartbeatBatch out{.lane = heartbeats.shard(),
-                     .lanes = heartbeats.shards(),
-                     .sender_shards = heartbeats.sender_shards() != 0 ? heartbeats.sender_shards()
-                                                                      : heartbeats.shards(),
-                     .round = heartbeats.round(),
-                     .whole = heartbeats.whole(),
-                     .heard_round = heartbeats.heard_round(),
-                     .led = {},
-                     .followed = {}};
-  out.led.reserve(static_cast<size_t>(led));
-  for (int i = 0; i < led; ++i) {
-    out.led.push_back({GroupId(heartbeats.led_group(i)), heartbeats.led_term(i)});
-  }
-  out.followed.reserve(static_cast<size_t>(followed));
-  for (int i = 0; i < followed; ++i) {
-    out.followed.push_back({GroupId(heartbeats.followed_group(i)), heartbeats.followed_term(i),
-                            heartbeats.followed_commit(i)});
   }
   return out;
 }

@@ -153,6 +153,15 @@ class VariantsTest(SecondClusterCase):
         self.expect_refusal()
         self.expect_status_to_name_both_clusters()
 
+    def test_a_user_with_a_password_goes_on_to_the_old_cluster(self) -> None:
+        cluster = self.cluster = self.enterContext(ClosedCluster())
+        alice = cluster.user("alice")
+        self.found_second_cluster()
+        cluster.resume(2, 3)
+        self.expect_refusal()
+        listed = cluster.run_as(alice, "topic", "list", *PATIENT)
+        self.assertEqual(listed.returncode, 0, listed.stderr)
+
     def test_with_tls_a_caller_in_plaintext_does_not_count(self) -> None:
         cluster = self.cluster = self.enterContext(ClosedCluster(security=None))
         self.found_second_cluster(f"tls.dir={cluster.tls_dir(1)}", *TRANSITION)

@@ -147,7 +147,9 @@ class PartitionQueue:
         """
         assert self.denial is not None
         taken = list(self.batches)
-        if not 0 < partitions <= self.partition or any(one.maybe_written or one.outcome is not None for one in taken):
+        # The log takes sequences in their order, so it lacks all that follow an unwritten batch.
+        is_unwritten = not taken[0].maybe_written and all(one.outcome is None for one in taken)
+        if not 0 < partitions <= self.partition or not is_unwritten:
             self._give_up(taken[0], self.denial)
             return []
         if taken[0].sequence is not None:

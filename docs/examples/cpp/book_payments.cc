@@ -13,11 +13,11 @@
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
-#include <sstream>
 #include <string>
 #include <vector>
 
 using jangada::ErrorCode;
+using jangada::client::BootstrapFromEnvironment;
 using jangada::client::Client;
 using jangada::client::Consumer;
 using jangada::client::Producer;
@@ -26,14 +26,6 @@ using jangada::client::Start;
 namespace {
 
 constexpr int kTimeoutMs = 120'000;  // outlasts any fault
-
-std::vector<std::string> NodesFromEnvironment() {
-  const char* addresses = std::getenv("JANGADA_BOOTSTRAP");
-  std::istringstream list(addresses == nullptr ? "" : addresses);
-  std::vector<std::string> nodes;
-  for (std::string node; std::getline(list, node, ',');) nodes.push_back(node);
-  return nodes;
-}
 
 // Wrong: a send that has failed may have been written.
 void BookNaively(Producer& plain_producer, const std::string& payment) {
@@ -74,8 +66,12 @@ int main(int argc, char** argv) {
   static std::atomic<bool> stopping = false;
   std::signal(SIGTERM, [](int) { stopping = true; });
 
-  const auto client = Client::Make({.bootstrap = NodesFromEnvironment()}).value();
-  const auto created = client->CreateTopic({.name = "ledger", .partitions = 1}, kTimeoutMs);
+  const auto client = Client::Make({.bootstrap = BootstrapFromEnvironment()}).value();
+  auto created = client->CreateTopic({.name = "ledger", .partitions = 1}, kTimeoutMs);
+  while (!created.ok() && created.error().code == ErrorCode::kFailedPrecondition) {
+    std::this_thread::sleep_for(std::chrono::seconds(1));  // a node is down
+    created = client->CreateTopic({.name = "ledger", .partitions = 1}, kTimeoutMs);
+  }
   // If the answer to the first try is lost, the library's second try finds the topic.
   if (!created.ok() && created.error().code != ErrorCode::kAlreadyExists) created.value();
   Producer producer(*client, {.idempotent = !is_naive});

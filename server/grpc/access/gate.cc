@@ -95,8 +95,13 @@ Admission Gate::Admit(const grpc::CallbackServerContext& context, const RpcRule&
 
 grpc::Status Gate::CheckServing(const RpcRule& rule) const {
   const Status serving = options_.check_serving ? options_.check_serving() : Status();
-  if (serving.ok() || rule.rpc.starts_with("Auth/") || rule.rpc.starts_with("ClusterStatus/")) {
-    return grpc::Status::OK;
+  if (serving.ok() || rule.rpc.starts_with("ClusterStatus/")) return grpc::Status::OK;
+  // This node lacks the other cluster's users, and a wrong password would end the client's retries.
+  if (rule.before_login) {
+    return StatusOf(
+        Error{ErrorCode::kUnavailable,
+              "This node refuses clients, because another cluster lists it; see its log."},
+        nullptr, broker_);
   }
   return StatusOf(serving.error(), nullptr, broker_);
 }

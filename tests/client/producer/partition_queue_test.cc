@@ -128,6 +128,26 @@ TEST_F(PartitionQueueTest, ARefusedBatchIsSplitUnderItsSequencesAndItsFirstHalfG
   EXPECT_EQ(SequencesOf(Tries()), Sequences{4});
 }
 
+TEST_F(PartitionQueueTest, BatchesGrowAgainAMinuteAfterARefusal) {
+  Start({.linger_ms = 0});
+  Add(8);
+  Fail(Tries().at(0).number, ErrorCode::kRecordTooLarge, false, false);
+  queue_->OnAck(Tries().at(0).number, {.base_offset = 0});
+  now_us_ += 60'000'000;
+  queue_->OnAck(Tries().at(0).number, {.base_offset = 4});
+  Add(8);
+  EXPECT_EQ(SequencesOf(Tries()), Sequences{8});
+}
+
+TEST_F(PartitionQueueTest, BatchesThatTimedOutBehindARefusedOneAreGivenBack) {
+  Start(OneRecordPerBatch());
+  Add(2);
+  const auto tries = Tries();
+  Fail(tries.at(0).number, ErrorCode::kUnknownTopic, false);
+  Fail(tries.at(1).number, ErrorCode::kTimeout, true);
+  EXPECT_EQ(queue_->TakeUnwritten({"t", 1}).size(), 2U);
+}
+
 TEST_F(PartitionQueueTest, ABatchThatMayBeWrittenIsNeitherSplitNorGivenBack) {
   Start({.linger_ms = 0});
   Add(8);

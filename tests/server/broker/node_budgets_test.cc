@@ -44,12 +44,6 @@ class NodeBudgetsTest : public testing::Test {
     partition(number).Append({.where = {"topic", number}, .batch = batch_},
                              [](const Result<ProduceResult>&) {});
   }
-  void WriteToTheFirstPartition(int batches) {
-    for (int i = 1; i <= batches; ++i) {
-      Append(0);
-      if (i % 20 == 0) Run(1);
-    }
-  }
 
   Config config_;
   MetadataCache metadata_;
@@ -85,13 +79,18 @@ TEST_F(NodeBudgetsTest, WhatWaitsForAHangingDiskIsBoundedForTheWholeNode) {
 }
 
 TEST_F(NodeBudgetsTest, OneBusyPartitionGetsMuchOfTheCache) {
-  WriteToTheFirstPartition(200);
+  for (int i = 1; i <= 200; ++i) {
+    Append(0);
+    if (i % 20 == 0) Run(1);
+  }
   EXPECT_GT(host(0).stats(false).cache.bytes, static_cast<size_t>(config_.storage.cache_bytes) / 4);
 }
 
 TEST_F(NodeBudgetsTest, OneBusyPartitionWritesNoCheckpointBeforeItsTime) {
-  WriteToTheFirstPartition(40);
-  Run(10);
+  for (int i = 0; i < 40; ++i) {
+    Append(0);
+    Run(4);
+  }
   EXPECT_GE(host(0).stats(false).replay_bytes, 40 * kRecordBytes);
 }
 
