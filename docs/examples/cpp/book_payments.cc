@@ -14,7 +14,7 @@
 #include <cstdlib>
 #include <iostream>
 #include <string>
-#include <vector>
+#include <thread>
 
 using jangada::ErrorCode;
 using jangada::client::BootstrapFromEnvironment;
