@@ -52,10 +52,13 @@ void NodeServices::AssembleSecondClusterGuard(const SavedNote& note) {
     if (identity_.IsRestoring()) return done(NodeUse::kUsed);
     FindNodeUse(*metadata_.Get(), *replicas_, std::move(done));
   };
+  // The file outlives data that an operator sets aside, but the claim was about that data.
+  SavedNote claim = note;
+  if (identity_.Get().IsEmpty() && !std::exchange(claim.loaded, {}).empty()) claim.save("");
   second_cluster_ = std::make_unique<SecondClusterGuard>(
       SecondClusterGuard::Context{.executor = controller_shard(),
                                   .allows_second_cluster = config_.cluster.allow_second_cluster,
-                                  .note = note,
+                                  .note = std::move(claim),
                                   .find_use = find_use});
 }
 

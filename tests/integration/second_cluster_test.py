@@ -139,6 +139,22 @@ class VariantsTest(SecondClusterCase):
         status = self.status(1)
         self.assertEqual((status["code"], status["cluster_id"]), (0, self.old_id), status)
 
+    def test_the_refusal_ends_with_the_data_that_it_was_about(self) -> None:
+        cluster = self.cluster = self.enterContext(Cluster())
+        self.found_second_cluster()
+        cluster.resume(2, 3)
+        self.expect_refusal()
+        cluster.stop(1)
+        claim = cluster.members[1].data / "claim"
+        saved = claim.read_bytes()
+        cluster.wipe(1)
+        claim.parent.mkdir()
+        claim.write_bytes(saved)  # as `node join --set-aside` leaves it
+        cluster.run("node", "remove", "1", "--yes", *PATIENT, node=2)
+        cluster.run("node", "add", "1", *PATIENT, node=2)
+        cluster.start(1)
+        self.assertNotIn("second_cluster", [cause["kind"] for cause in self.status(1)["causes"]])
+
     def test_a_caller_that_lists_another_address_does_not_count(self) -> None:
         cluster = self.cluster = self.enterContext(Cluster())
         other = f"127.0.0.2:{cluster.port('peer')}"

@@ -9,8 +9,9 @@
 namespace jangada::server {
 namespace {
 
-/// Of the election timeout: 150 ms by default. TCP sends a lost packet again after 200 ms or more.
-constexpr int64_t kStallPercent = 30;
+constexpr int64_t kStallPercent = 30;  // of the election timeout
+/// TCP sends a lost packet again after 200 ms or more, and producers wait for it at any timeout.
+constexpr int64_t kCertainStallUs = 150'000;
 /// Nodes compare their stalls over this time. The factor is beyond what chance does to equal links.
 constexpr int64_t kStallsComparedUs = 60'000'000;
 constexpr uint32_t kStallsFactor = 6;
@@ -26,7 +27,7 @@ constexpr uint32_t kLinkIsDown = std::numeric_limits<uint32_t>::max();
 }  // namespace
 
 LinkWatch::LinkWatch(int64_t election_timeout_ms)
-    : stall_us_(election_timeout_ms * 1000 * kStallPercent / 100) {}
+    : stall_us_(std::min(kCertainStallUs, election_timeout_ms * 1000 * kStallPercent / 100)) {}
 
 void LinkWatch::OnEcho(const Echo& echo) {
   Link& link = links_[echo.peer];

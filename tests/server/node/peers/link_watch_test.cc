@@ -122,6 +122,13 @@ TEST_F(LinkWatchTest, OnlyAMinorityCanBeBad) {
   EXPECT_EQ(Run(100), (Ids{4, 5}));
 }
 
+TEST_F(LinkWatchTest, ALongElectionTimeoutHidesNoLoss) {
+  watches_.clear();
+  for (const int id : {1, 2, 3}) watches_.try_emplace(id, 3'000);
+  LoseAt({3});
+  EXPECT_EQ(Run(30), Ids{3});
+}
+
 TEST_F(LinkWatchTest, ADistantNodeIsNotBad) {
   Restart(3);
   round_trip_us_ = [](int from, int to) { return from == 3 || to == 3 ? kResentUs : kQuickUs; };
