@@ -6,19 +6,37 @@
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/queue_command.h"
+#include "client/cli/dev/dev_command.h"
 
 namespace jangada::client {
 
 inline Command WholeTable() {
-  return {
-      .name = "jangada",
-      .about = "",
-      .commands = {CausesRow(),     TopicCommands(),       ProduceRow(),        ConsumeRow(),
-                   OffsetsRow(),    ClusterCommands(),     PartitionCommands(), GroupCommands(),
-                   QueueCommands(), TransactionCommands(), NodeCommands(),      ConfigCommands(),
-                   UserCommands(),  AclCommands(),         LogLevelRow(),       WaitRow(),
-                   RecoverRow(),    BucketCommands(),      BenchCommands(),     ProfileCommands(),
-                   LoginRow(),      LogoutRow(),           WhoAmIRow()}};
+  return {.name = "jangada",
+          .about = "",
+          .commands = {CausesRow(),
+                       TopicCommands(),
+                       ProduceRow(),
+                       ConsumeRow(),
+                       OffsetsRow(),
+                       ClusterCommands(),
+                       PartitionCommands(),
+                       GroupCommands(),
+                       QueueCommands(),
+                       TransactionCommands(),
+                       NodeCommands(),
+                       ConfigCommands(),
+                       UserCommands(),
+                       AclCommands(),
+                       LogLevelRow(),
+                       WaitRow(),
+                       DevRow(),
+                       RecoverRow(),
+                       BucketCommands(),
+                       BenchCommands(),
+                       ProfileCommands(),
+                       LoginRow(),
+                       LogoutRow(),
+                       WhoAmIRow()}};
 }
 
 /// Every command and group below `group`, with its path.
