@@ -57,12 +57,12 @@ bool LedgerIsExact(Client& client, Consumer& ledger, int first, int end) {
 
 int main(int argc, char** argv) {
   const std::string mode = argc == 3 ? argv[1] : "";
-  if ((mode != "naive" && mode != "right") || NodesFromEnvironment().empty()) {
+  if ((mode != "naive" && mode != "right") || std::getenv("JANGADA_BOOTSTRAP") == nullptr) {
     std::cerr << "usage: jangada dev --nodes 3 --faults all -- book_payments naive|right SECONDS\n";
     return 2;
   }
   const bool is_naive = mode == "naive";
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(std::atoi(argv[2]));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(std::stoi(argv[2]));
   static std::atomic<bool> stopping = false;
   std::signal(SIGTERM, [](int) { stopping = true; });
 

@@ -59,7 +59,7 @@ class DevRelayTest : public testing::Test {
   }
   /// What arrives of `text`.
   static std::string Pass(int from, int to, const std::string& text) {
-    const auto sent =
+    [[maybe_unused]] const auto sent =
         std::async(std::launch::async, ::send, from, text.data(), text.size(), MSG_NOSIGNAL);
     std::string arrived(text.size(), '\0');
     const ssize_t bytes = recv(to, arrived.data(), arrived.size(), MSG_WAITALL);
