@@ -49,7 +49,7 @@ def expanding(window: int, size: int) -> bytes:
 class FloodsTest(unittest.TestCase):
     def start(self, *settings: str) -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-        self.cluster = ClosedCluster(nodes=1, settings=settings)
+        self.cluster = ClosedCluster(nodes=1, settings=["shards=0", *settings])  # by its one core
         self.addCleanup(self.cluster.__exit__)
         self.node = self.cluster.members[1]
         core = str(min(os.sched_getaffinity(0)))
