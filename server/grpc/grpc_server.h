@@ -92,7 +92,7 @@ struct GrpcServerOptions {
   quotas::QuotaAdmin* quota_admin = nullptr;
   /// They stop before the server is destroyed; without them gRPC's threads do all the work.
   Workers* workers = nullptr;
-  /// An error refuses every call except those for logins and for status. May be empty.
+  /// An error refuses every call except those for status. May be empty.
   std::function<Status()> check_serving = {};
   bool authentication = false;   // passwords and tokens are checked, and a call needs a name...
   bool allow_anonymous = false;  // ...unless this is set
