@@ -6,7 +6,7 @@ import { input, openDialog } from "./form.js";
 import { count, dateTime, duration, plural } from "./format.js";
 import { Table } from "./table.js";
 
-/** `records`: how many it holds, if that is known. */
+/** `offsets`: how many it holds, if that is known. */
 export async function deleteTopic(name, offsets) {
   // Without an answer the dialog promises no way back.
   const keptMs = await call("Trash/ListTrash").then(
