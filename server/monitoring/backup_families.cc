@@ -11,7 +11,8 @@ void AddBucketRequests(const std::optional<BackupStats>& backup, std::vector<Fam
     if (backup) out.back().Add(std::move(labels), static_cast<double>(value));
   };
   using enum MetricType;
-  out.emplace_back("jangada_bucket_requests_total", kCounter, "Requests to the bucket.");
+  out.emplace_back("jangada_bucket_requests_total", kCounter,
+                   "Requests to the bucket: put, get, list and delete.");
   add({{"kind", "put"}}, requests.puts);
   add({{"kind", "get"}}, requests.gets);
   add({{"kind", "list"}}, requests.lists);
@@ -40,7 +41,8 @@ void AddBackupFamilies(const std::optional<BackupStats>& backup, std::vector<Fam
   gauge("jangada_backup_stalled", "1 if the node's uploads, or its part of a restore, are stalled.",
         stats.has_problem ? 1 : 0);
   gauge("jangada_backup_age_seconds",
-        "The bucket has all that the node's partitions acknowledged until this long ago.",
+        "The bucket has all that the node's partitions acknowledged until this long ago, except "
+        "for the incomplete partitions; absent while the node does not upload.",
         stats.age_ms, 1e-3);
   gauge("jangada_backup_partitions", "Partitions that the node backs up.", stats.partitions);
   gauge("jangada_backup_incomplete_partitions", "Partitions that have yet to upload their history.",
@@ -49,13 +51,19 @@ void AddBackupFamilies(const std::optional<BackupStats>& backup, std::vector<Fam
         stats.tiered_partitions);
   gauge("jangada_backup_waiting_compactions", "Partitions whose compaction waits for the bucket.",
         stats.waiting_compactions);
-  gauge("jangada_backup_pending_bytes", "Bytes that are in no chunk yet.", stats.pending_bytes);
-  gauge("jangada_backup_stored_bytes", "Bytes of the chunks of the node's partitions.",
+  gauge("jangada_backup_pending_bytes",
+        "Approximate bytes that are in no chunk yet; tails hold the newest of them.",
+        stats.pending_bytes);
+  gauge("jangada_backup_stored_bytes", "Approximate bytes of the chunks of the node's partitions.",
         stats.bucket_bytes);
   // It moves with the leaders, so it is no counter of the node.
-  gauge("jangada_backup_missed_records", "Offsets that were deleted before they were in a chunk.",
+  gauge("jangada_backup_missed_records",
+        "Offsets that retention or a trim deleted before they were in a chunk; the count moves "
+        "with the leaders.",
         stats.missed_records);
-  gauge("jangada_backup_faults", "Missing or damaged objects that the node's last sweep found.",
+  gauge("jangada_backup_faults",
+        "Objects that the node's last sweep found missing or of the wrong size; only the "
+        "controller's leader sweeps.",
         stats.sweep_faults);
   gauge("jangada_bucket_cache_bytes", "Memory of the cache for reads from the bucket.",
         stats.cache_bytes);

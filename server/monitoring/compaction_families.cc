@@ -14,13 +14,13 @@ void AddCompactionFamilies(const ReplicaTotals& replicas, bool per_partition,
   };
   const ReplicaCounters& counters = replicas.counters;
   add(kGauge, "jangada_compaction_dirty_bytes",
-      "Bytes of the compacted partitions led here that came after their clean points.",
+      "Bytes that came to the compacted partitions led here since a pass was last due.",
       replicas.dirty_bytes);
   add(kGauge, "jangada_compaction_pending_seconds",
       "The longest that a replica here has been waiting for its pass, or in it; 0: none is due.",
       static_cast<double>(replicas.longest_cleaning_pending_us) / kMicrosPerSecond);
   add(kGauge, "jangada_compaction_last_pass_timestamp_seconds",
-      "When the last pass ended here; 0: there was none.",
+      "When the last pass ended here, since 1970; 0: there was none.",
       static_cast<double>(replicas.last_cleaned_ms) / kMillisPerSecond);
   add(kGauge, "jangada_compaction_failed_replicas", "Replicas here whose last pass failed.",
       replicas.failed_cleanings);
@@ -45,10 +45,10 @@ void AddCompactionFamilies(const ReplicaTotals& replicas, bool per_partition,
     }
   };
   add_each("jangada_partition_dirty_bytes",
-           "Bytes that came after the clean point; 0 where it is not led.",
+           "Bytes that came to a compacted partition since a pass was last due; 0 at a follower.",
            &PartitionGauges::dirty_bytes, 1);
   add_each("jangada_partition_last_compacted_timestamp_seconds",
-           "When this replica's last pass ended; 0: there was none.",
+           "When this replica of a compacted partition last ended a pass, since 1970; 0: never.",
            &PartitionGauges::last_cleaned_ms, kMillisPerSecond);
 }
 

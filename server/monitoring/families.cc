@@ -54,13 +54,14 @@ void AddNode(const NodeStats& stats, Families& out) {
   Gauge(out, "jangada_clock_ahead_seconds",
         "By how much this node's clock is ahead of most nodes'; negative: behind.")
       .Add(Number(stats.clock_ahead_ms) / kMillisPerSecond);
-  Family& connections =
-      Gauge(out, "jangada_connections", "Established connections to each of the node's listeners.");
+  Family& connections = Gauge(out, "jangada_connections",
+                              "Established connections, by listener: gRPC, Kafka, peer and HTTP.");
   for (const auto& [api, count] : stats.connections) {
     connections.Add({{"door", api}}, Number(count));
   }
   Family& troubles =
-      Counter(out, "jangada_troubles_total", "Times that it refused or lacked something.");
+      Counter(out, "jangada_troubles_total",
+              "Times that the node refused, dropped or lacked something, by the kinds of status.");
   for (const auto& [kind, count] : stats.troubles) troubles.Add({{"kind", kind}}, Number(count));
 }
 
@@ -79,7 +80,7 @@ void AddProcess(const ProcessStats& process, Families& out) {
 }
 
 void AddCluster(const ClusterSample& cluster, Families& out) {
-  Gauge(out, "jangada_nodes", "Nodes of the cluster, as this one hears them: live or dead.")
+  Gauge(out, "jangada_nodes", "Nodes of the cluster: live if heard from within 3 s, else dead.")
       .Add({{"state", "live"}}, Number(cluster.live_nodes))
       .Add({{"state", "dead"}}, Number(cluster.nodes - cluster.live_nodes));
   Gauge(out, "jangada_controller_known", "1 if this node knows who leads the controller group.")
@@ -113,24 +114,23 @@ void AddReplicas(const ReplicaTotals& replicas, Families& out) {
   Gauge(out, "jangada_replicas_without_leader", "Replicas on this node that know no leader.")
       .Add(Number(replicas.leaderless));
   Gauge(out, "jangada_replicas_behind",
-        "Replicas on this node that have not applied what they know to be committed.")
+        "Replicas here that lack more than 100 entries that they know to be committed.")
       .Add(Number(replicas.behind));
   Gauge(out, "jangada_unfolded_bytes", "Log that a restart of this node would replay.")
       .Add(Number(replicas.replay_bytes));
   Gauge(out, "jangada_waiting_fetches", "Fetches at the end of a partition that wait for records.")
       .Add(Number(replicas.waiting_fetches));
   const ReplicaCounters& counters = replicas.counters;
-  Counter(out, "jangada_elections_started_total",
-          "Elections in which a replica of this node stood.")
+  Counter(out, "jangada_elections_started_total", "Elections that a replica of this node started.")
       .Add(Number(counters.elections_started));
   Counter(out, "jangada_elections_won_total", "Elections that a replica of this node won.")
       .Add(Number(counters.elections_won));
-  Counter(out, "jangada_checkpoints_written_total",
-          "Checkpoints that replicas wrote of themselves.")
+  Counter(out, "jangada_checkpoints_written_total", "Checkpoints that replicas here wrote.")
       .Add(Number(counters.checkpoints_written));
-  Counter(out, "jangada_checkpoints_sent_total", "Checkpoints sent to followers that fell behind.")
+  Counter(out, "jangada_checkpoints_sent_total",
+          "Checkpoints sent to followers that need entries that are already trimmed.")
       .Add(Number(counters.checkpoints_sent));
-  Counter(out, "jangada_checkpoints_installed_total", "Checkpoints taken over from a leader.")
+  Counter(out, "jangada_checkpoints_installed_total", "Checkpoints installed from a leader.")
       .Add(Number(counters.checkpoints_installed));
 }
 
@@ -167,7 +167,9 @@ void AddDamage(const NodeStats& stats, Families& out) {
   Counter(out, "jangada_store_damaged_entries_total",
           "Entries that failed their checks when the store read them.")
       .Add(Number(stats.store.writer.damage_found));
-  Gauge(out, "jangada_store_lost_groups", "1 while whole replicas may be missing from the disk.")
+  Gauge(out, "jangada_store_lost_groups",
+        "1 if the disk lost more than can be listed: every replica here counts as damaged until "
+        "all are restored.")
       .Add(Number(stats.store.writer.lost_groups));
   Gauge(out, "jangada_store_waiting_entries", "Damaged entries that wait for a sound copy.")
       .Add(Number(uint64_t{stats.damage.damaged - stats.damage.lost}));
@@ -179,14 +181,15 @@ void AddDamage(const NodeStats& stats, Families& out) {
   Counter(out, "jangada_store_repaired_bytes_total", "Bytes of those copies.")
       .Add(Number(stats.damage.repaired_bytes));
   Gauge(out, "jangada_scrub_completed_timestamp_seconds",
-        "When the node last ended a check of all that it stores; 0: it has not.")
+        "When the node last ended a check of all that it stores, since 1970; 0: never.")
       .Add(Number(stats.scrub.completed_at_ms / 1000));
   Gauge(out, "jangada_scrub_remaining_bytes", "What the running check has yet to read.")
       .Add(Number(stats.scrub.total_bytes - stats.scrub.checked_bytes));
-  Gauge(out, "jangada_store_moved_aside_bytes", "Of damaged stores that are kept beside the store.")
+  Gauge(out, "jangada_store_moved_aside_bytes",
+        "Damaged stores that the node keeps beside its own.")
       .Add(Number(stats.damaged_store_bytes));
   Gauge(out, "jangada_erased_before_timestamp_seconds",
-        "Records that were deleted before this time are in no file of the node.")
+        "Records that were deleted before this time, since 1970, are in no file of the node.")
       .Add(Number(stats.erased_before_ms / 1000));
   Counter(out, "jangada_store_tidied_bytes_total",
           "Bytes of entries that were copied out of nearly dead segments.")
@@ -204,10 +207,11 @@ void AddPeerLag(const std::map<NodeId, PeerLag>& peers, Families& out) {
              "Of those: live, and more than 100 entries behind the high watermark."),
        &PeerLag::behind);
   each(Gauge(out, "jangada_peer_replicas_unheard",
-             "Of those: not heard from for an election timeout."),
+             "Followers on the peer that were not heard from for an election timeout."),
        &PeerLag::unheard);
   each(Gauge(out, "jangada_peer_lag_entries",
-             "Committed entries not known to be on the peer's disk, over all partitions led here."),
+             "The lag behind the high watermark: committed entries not known to be on the peer's "
+             "disk, over all partitions led here."),
        &PeerLag::lag_entries);
   each(Gauge(out, "jangada_peer_max_lag_entries",
              "The same, of the partition whose follower on the peer is furthest behind."),
@@ -227,9 +231,8 @@ void AddPartitions(const std::vector<PartitionGauges>& partitions, Families& out
   each(Gauge(out, "jangada_partition_high_watermark_offset",
              "The offset after the last record that this node knows to be committed."),
        [](const auto& one) { return Number(one.high_watermark); });
-  each(Gauge(
-           out, "jangada_partition_lag_entries",
-           "Where this node leads: entries that the follower furthest behind lacks; else its own."),
+  each(Gauge(out, "jangada_partition_lag_entries",
+             "Entries that this replica lacks; at the leader, the follower furthest behind."),
        [](const auto& one) { return Number(one.lag_entries); });
 }
 
@@ -240,21 +243,23 @@ void AddStore(const NodeStats& stats, Families& out) {
   Histogram(out, "jangada_sync_duration_seconds",
             "Synced writes of the store, each for all replicas that had something to write.")
       .Add(writer.sync);
-  Counter(out, "jangada_store_writes_total", "Writes of single replicas in those synced writes.")
+  Counter(out, "jangada_store_writes_total",
+          "Writes of single replicas, merged into synced writes.")
       .Add(Number(writer.group_writes));
   Counter(out, "jangada_store_written_bytes_total", "Bytes of those writes.")
       .Add(Number(writer.written_bytes));
   Counter(out, "jangada_store_refused_writes_total",
           "Writes refused for lack of space on the disk.")
       .Add(Number(writer.refused_writes));
-  Counter(out, "jangada_store_dropped_bytes_total", "Bytes of entries that were trimmed or erased.")
+  Counter(out, "jangada_store_dropped_bytes_total",
+          "Bytes of entries that were trimmed or erased; their space is freed later.")
       .Add(Number(writer.dropped_bytes));
   Gauge(out, "jangada_store_queue_writes", "Writes that wait for the store's writer.")
       .Add(Number(writer.queue));
   Gauge(out, "jangada_sync_under_way_seconds",
         "How long the synced write that is under way has taken so far; 0: there is none.")
       .Add(Number(writer.writing_us) / kUsPerSecond);
-  Histogram(out, "jangada_cold_read_duration_seconds", "Reads that went to the disk.")
+  Histogram(out, "jangada_cold_read_duration_seconds", "Reads from the disk, waiting included.")
       .Add(stats.store.cold_read);
   Gauge(out, "jangada_disk_free_bytes", "Free space on the disk of the data directory.")
       .Add(Number(stats.condition.disk_free_bytes));
@@ -288,7 +293,9 @@ void AddTransport(const TransportStats& transport, Families& out) {
       family.Add(PeerLabel(peer), Number(uint64_t{traffic.*field}));
     }
   };
-  each(Gauge(out, "jangada_peer_lanes", "Established connections to the peer, out of three."),
+  each(Gauge(out, "jangada_peer_lanes",
+             "Established connections to the peer, of three: one for votes and heartbeats, one for "
+             "records, one for checkpoints."),
        &PeerTraffic::connected);
   each(Counter(out, "jangada_peer_connects_total", "Connections to the peer that came up."),
        &PeerTraffic::connections);
@@ -298,23 +305,24 @@ void AddTransport(const TransportStats& transport, Families& out) {
        &PeerTraffic::received_bytes);
   each(Gauge(out, "jangada_peer_queue_bytes", "Bytes that wait to leave for the peer."),
        &PeerTraffic::queued_bytes);
-  Counter(out, "jangada_peer_frames_sent_total",
-          "Messages on the wire, each of many for the peers.")
+  Counter(out, "jangada_peer_frames_sent_total", "Frames sent to peers, each of many messages.")
       .Add(Number(transport.frames_sent));
-  Counter(out, "jangada_peer_messages_sent_total", "Messages for peers in those.")
+  Counter(out, "jangada_peer_messages_sent_total", "Messages in those frames.")
       .Add(Number(transport.messages_sent));
   Counter(out, "jangada_peer_messages_received_total", "Messages received from peers.")
       .Add(Number(transport.messages_received));
   Counter(out, "jangada_peer_messages_dropped_total",
-          "Messages for peers that were out of reach, or whose queue was full.")
+          "Messages for peers that were unreachable, or whose queue was full; they are sent again.")
       .Add(Number(transport.messages_dropped));
-  Counter(out, "jangada_peer_messages_malformed_total", "Invalid messages received from peers.")
+  Counter(out, "jangada_peer_messages_malformed_total",
+          "Messages from peers that could not be decoded.")
       .Add(Number(transport.messages_malformed));
 }
 
 void AddGrpc(const GrpcStats& api, Families& out) {
   Family& requests =
-      Counter(out, "jangada_grpc_requests_total", "gRPC calls that ended, by status.");
+      Counter(out, "jangada_grpc_requests_total",
+              "gRPC calls that ended, by status, of every service but health and reflection.");
   for (const MethodStats& method : api.methods) {
     for (size_t code = 0; code < kGrpcCodes; ++code) {
       if (method.by_code[code] == 0 && code != 0) continue;
@@ -323,9 +331,9 @@ void AddGrpc(const GrpcStats& api, Families& out) {
           Number(method.by_code[code]));
     }
   }
-  Family& latency =
-      Histogram(out, "jangada_grpc_request_duration_seconds",
-                "From a gRPC request to its answer; of a ProduceStream, each of its requests.");
+  Family& latency = Histogram(out, "jangada_grpc_request_duration_seconds",
+                              "From a gRPC request to its answer. Each request of a ProduceStream "
+                              "counts, and a Fetch includes its long poll.");
   Family open("jangada_grpc_open_calls", MetricType::kGauge, "gRPC calls under way.");
   for (const MethodStats& method : api.methods) {
     const Labels labels{{"service", method.service}, {"method", method.method}};
@@ -339,7 +347,7 @@ void AddGrpc(const GrpcStats& api, Families& out) {
           "gRPC calls let in without a token or a certificate.")
       .Add(Number(api.anonymous_calls));
   Counter(out, "jangada_grpc_throttled_total",
-          "Produce requests refused because too much was unanswered.")
+          "Produce requests refused because too many bytes were unanswered.")
       .Add(Number(api.throttled));
   Gauge(out, "jangada_produce_in_flight_bytes", "Produce requests received and not answered.")
       .Add(Number(api.produce_bytes));
@@ -347,7 +355,8 @@ void AddGrpc(const GrpcStats& api, Families& out) {
         "The limit on unanswered produce bytes; requests beyond it are refused.")
       .Add(Number(api.produce_limit_bytes));
   Gauge(out, "jangada_consume_in_flight_bytes",
-        "Records fetched for Consume calls that their clients have not taken.")
+        "Records fetched for Consume calls that their clients have not read: at most 256 MiB, and "
+        "64 KiB or one batch for each partition.")
       .Add(Number(api.consume_bytes));
 }
 
@@ -360,12 +369,17 @@ void AddGroups(const NodeStats& stats, Families& out) {
   }
   Gauge(out, "jangada_groups", "Consumer groups with committed offsets that this node coordinates.")
       .Add(Number(stats.grpc.groups.size()));
-  Gauge(out, "jangada_groups_lag_records", "Records that those groups have not read, all together.")
+  Gauge(out, "jangada_groups_lag_records",
+        "Records that the groups coordinated here have not read, all together; partitions without "
+        "a leader do not count.")
       .Add(Number(records));
   Gauge(out, "jangada_groups_lag_seconds",
         "Age of the oldest record that one of those groups has not read.")
       .Add(static_cast<double>(ms) / 1000);
-  Family& each = Gauge(out, "jangada_group_lag_records", "Records that the group has not read.");
+  Family& each =
+      Gauge(out, "jangada_group_lag_records",
+            "Records that the group has not read. Absent while that is not known, and in place of "
+            "0 while the group reads a partition that has records but no commit.");
   for (const GroupLagStats& group : stats.grpc.groups) {
     if (group.complete && stats.names_groups)
       each.Add({{"group", group.group}}, Number(group.records));
@@ -377,10 +391,12 @@ void AddGroups(const NodeStats& stats, Families& out) {
       ages.Add({{"group", group.group}}, static_cast<double>(group.ms) / 1000);
   }
   Gauge(out, "jangada_groups_missed_records",
-        "Records that were deleted before those groups read them, all together.")
+        "Records that were deleted before the groups coordinated here read them; they count until "
+        "the group commits beyond them.")
       .Add(Number(missed));
-  Family& misses = Gauge(out, "jangada_group_missed_records",
-                         "Records that were deleted before the group read them.");
+  Family& misses =
+      Gauge(out, "jangada_group_missed_records",
+            "Records deleted before the group read them, until it commits beyond them.");
   for (const GroupLagStats& group : stats.grpc.groups) {
     if (group.complete && stats.names_groups)
       misses.Add({{"group", group.group}}, Number(group.missed_records));
@@ -391,9 +407,11 @@ void AddKafka(const KafkaStats& api, Families& out) {
   Family& requests =
       Counter(out, "jangada_kafka_requests_total", "Requests of Kafka's clients that ended.");
   Family errors("jangada_kafka_request_errors_total", MetricType::kCounter,
-                "Of those: the answer named an error, or the connection was closed.");
+                "Of those: answered with an error, perhaps of one partition only, or by closing "
+                "the connection.");
   Family latency("jangada_kafka_request_duration_seconds", MetricType::kHistogram,
-                 "From a request of a Kafka client to its answer.");
+                 "From a Kafka request to its answer. A Fetch includes its long poll, and a "
+                 "JoinGroup the rebalance.");
   for (const KafkaRequestStats& request : api.requests) {
     const Labels labels{{"request", request.request}};
     requests.Add(labels, Number(request.latency.count()));
@@ -407,7 +425,7 @@ void AddKafka(const KafkaStats& api, Families& out) {
           "was not a request.")
       .Add(Number(api.unserved));
   Counter(out, "jangada_kafka_anonymous_requests_total",
-          "Requests of Kafka's clients that only allow_anonymous admitted.")
+          "Requests of Kafka's clients without a name, while authentication is on.")
       .Add(Number(api.anonymous));
   Counter(out, "jangada_kafka_plaintext_requests_total",
           "Requests of Kafka's clients without TLS on a listener in transition mode.")
@@ -415,25 +433,28 @@ void AddKafka(const KafkaStats& api, Families& out) {
 }
 
 void AddSecurity(const security::SecurityStats& stats, Families& out) {
-  Counter(out, "jangada_logins_total", "Passwords and providers' tokens that were accepted.")
+  Counter(out, "jangada_logins_total",
+          "Accepted passwords, by SASL or for a token, and providers' tokens that were verified.")
       .Add(Number(stats.logins));
-  Counter(out, "jangada_failed_logins_total", "Credentials that were wrong or missing.")
+  Counter(out, "jangada_failed_logins_total",
+          "Logins with wrong or missing credentials, or with a token that had ended.")
       .Add(Number(stats.failed_logins));
   Counter(out, "jangada_throttled_logins_total", "Logins that were told to try again later.")
       .Add(Number(stats.throttled_logins));
-  Counter(out, "jangada_denied_operations_total", "Operations that the ACLs did not allow.")
+  Counter(out, "jangada_denied_operations_total",
+          "Operations that the ACLs did not allow; one for each resource of a request.")
       .Add(Number(stats.denied_requests));
   Counter(out, "jangada_audit_dropped_lines_total", "Lines that were left out of the audit log.")
       .Add(Number(stats.dropped_audit_lines));
   Family& keys =
       Gauge(out, "jangada_oidc_keys", "Keys of an identity provider that the node knows.");
   for (const auto& one : stats.issuers) keys.Add({{"issuer", one.issuer}}, Number(one.keys));
-  Family& current =
-      Gauge(out, "jangada_oidc_keys_current", "0 while the last fetch of the keys has failed.");
+  Family& current = Gauge(out, "jangada_oidc_keys_current",
+                          "1 if the last fetch of the issuer's keys succeeded.");
   for (const auto& one : stats.issuers)
     current.Add({{"issuer", one.issuer}}, one.is_current ? 1 : 0);
   Family& fetches =
-      Counter(out, "jangada_oidc_key_fetches_total", "Fetches of an identity provider's keys.");
+      Counter(out, "jangada_oidc_key_fetches_total", "Fetches of the issuer's keys: ok or failed.");
   for (const auto& one : stats.issuers) {
     fetches.Add({{"issuer", one.issuer}, {"outcome", "ok"}}, Number(one.good_fetches));
     fetches.Add({{"issuer", one.issuer}, {"outcome", "failed"}}, Number(one.failed_fetches));

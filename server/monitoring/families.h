@@ -1,5 +1,5 @@
-// Families: the names, types and meanings of a node's metrics. docs/reference/metrics.md explains
-// each of them to whoever runs a node; a test keeps the two equal. Pure; any thread.
+// Families: the names, types and meanings of a node's metrics. The tables of
+// docs/reference/metrics.md are generated from them by reference_tests. Pure; any thread.
 #pragma once
 
 #include <vector>

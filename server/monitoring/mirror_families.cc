@@ -22,11 +22,12 @@ void AddMirrorFamilies(const std::vector<MirrorSum>& sums,
     Family& family = out.emplace_back(name, MetricType::kGauge, help);
     for (const auto& [labels, value] : series) family.Add(labels, value);
   };
-  add("jangada_mirror_lag_records", "Offsets that the source has beyond the copy.",
-      &MirrorSum::lag_records, std::plus());
+  add("jangada_mirror_lag_records",
+      "Offsets that the source had beyond the copy at the last report.", &MirrorSum::lag_records,
+      std::plus());
   add(
       "jangada_mirror_lag_seconds",
-      "The copy may lack what the source has received within so long.",
+      "How far the copy is behind: it may lack what the source has received in this time.",
       [](const MirrorSum& sum) { return static_cast<double>(sum.lag_ms) / 1e3; }, std::ranges::max);
   add("jangada_mirror_stopped_partitions", "Partitions that the mirroring process has stopped.",
       &MirrorSum::stopped_partitions, std::plus());
@@ -35,18 +36,20 @@ void AddMirrorFamilies(const std::vector<MirrorSum>& sums,
   add("jangada_mirror_unverified_partitions", "Partitions that may have missed tombstones.",
       &MirrorSum::unverified_partitions, std::plus());
   add("jangada_mirror_missed_offsets",
-      "Offsets that the source deleted before they were copied, within the last hour.",
+      "Offsets that the source deleted before they were copied, within the last hour and under the "
+      "present leader.",
       &MirrorSum::skipped_offsets, std::plus());
   add("jangada_mirror_kept_offsets", "Offsets that the copy keeps though its source lacks them.",
       &MirrorSum::kept_offsets, std::plus());
   add(
       "jangada_mirror_offsets_age_seconds",
-      "The groups have the offsets here that they had at the source so long ago.",
+      "The age of the groups' copied offsets; absent until they have been copied.",
       [](const MirrorSum& sum) { return static_cast<double>(sum.offsets_age_ms) / 1e3; },
       std::ranges::max);
 
   Family& omissions = out.emplace_back("jangada_mirror_omissions", MetricType::kGauge,
-                                       "Topics and groups that are selected and not copied.");
+                                       "Topics and groups that are selected and not copied, at the "
+                                       "node that the process reports to.");
   int64_t faults = 0;
   for (const MirrorProcess& process : processes) {
     faults += std::ranges::count_if(process.topics, &MirrorProcess::Omission::is_fault) +

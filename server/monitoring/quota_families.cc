@@ -42,7 +42,7 @@ void AddThrottledClients(const std::vector<quotas::ThrottledAccount>& throttled,
 void AddQuotaFamilies(const quotas::QuotaStats& stats, bool names_clients,
                       std::vector<Family>& out) {
   out.emplace_back("jangada_quotas", MetricType::kGauge,
-                   "Users, client ids and defaults that have a quota.")
+                   "Quotas of the cluster: for users, client ids and defaults.")
       .Add(static_cast<double>(stats.quotas));
   Family requests("jangada_quota_throttled_requests_total", MetricType::kCounter,
                   "Requests and responses after which their client was over its quota.");

@@ -13,7 +13,7 @@ void AddShardFamilies(const NodeStats& stats, std::vector<Family>& out) {
       family.Add({{"shard", std::to_string(i)}}, static_cast<double>(value(stats.shards[i])));
     }
   };
-  each("jangada_shard_responding", kGauge, "1 if the shard answered this scrape in time.",
+  each("jangada_shard_responding", kGauge, "1 if the shard answered this scrape within 2 s.",
        [](const ShardSample& shard) { return shard.responding; });
   each("jangada_shard_response_seconds", kGauge, "How long the shard took to answer this scrape.",
        [](const ShardSample& shard) { return shard.response_seconds; });
@@ -28,7 +28,7 @@ void AddShardFamilies(const NodeStats& stats, std::vector<Family>& out) {
        [&](const ShardSample& shard) { return seconds(shard.stats.late_us); });
   Family& longest = out.emplace_back(
       "jangada_longest_turn_seconds", kGauge,
-      "CPU time of the longest turn in the last one or two minutes, while heartbeats had to wait.");
+      "CPU time of the longest turn of a shard or a grpc thread in the last one or two minutes.");
   longest.Add({{"thread", "shard"}}, seconds(stats.longest_shard_turn_us));
   longest.Add({{"thread", "grpc"}}, seconds(stats.longest_grpc_turn_us));
 }

@@ -32,7 +32,8 @@ void AddTransactionFamilies(const ReplicaTotals& replicas, bool per_partition,
       counters.orphans_aborted);
   if (!per_partition) return;
   Family& stable = out.emplace_back("jangada_partition_last_stable_offset", kGauge,
-                                    "The offset at which readers of committed records stop.");
+                                    "Where readers of committed records stop: the first offset of "
+                                    "the oldest open transaction, else the high watermark.");
   for (const PartitionGauges& one : replicas.partitions) {
     stable.Add({{"topic", one.topic}, {"partition", std::to_string(one.partition)}},
                static_cast<double>(one.last_stable_offset));

@@ -17,6 +17,6 @@ if(NOT JANGADA_SANITIZED)
 endif()
 
 jangada_test(reference_tests SOURCES reference_test.cc
-  LIBS jangada_cluster jangada_dynamic_config jangada_grpc jangada_kafka jangada_proto
+  LIBS jangada_cluster jangada_dynamic_config jangada_grpc jangada_kafka jangada_monitoring jangada_proto
   PRECOMPILED jangada_grpc_test_headers)
 target_compile_definitions(reference_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

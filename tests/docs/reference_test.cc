@@ -18,6 +18,7 @@
 #include "server/config/dynamic_config.h"
 #include "server/grpc/access/rpc_rules.h"
 #include "server/kafka/apis.h"
+#include "server/monitoring/families.h"
 
 namespace jangada::server {
 namespace {
@@ -116,6 +117,40 @@ std::string RightsOf(const grpc_api::RpcRule& rule) {
   return text;
 }
 
+/// Only a series shows the labels of its metric.
+NodeStats StatsWithEverySeries() {
+  NodeStats stats;
+  stats.per_partition = true;
+  stats.connections["grpc"] = 1;
+  stats.troubles["kind"] = 1;
+  stats.backup.emplace().age_ms = 0;
+  stats.shards.resize(1);
+  stats.replicas.peers.try_emplace(NodeId(2));
+  stats.replicas.partitions.emplace_back().compacted = true;
+  stats.replicas.queues.resize(1);
+  stats.replicas.mirrors.push_back({.topic = "t", .has_source = true, .offsets_age_ms = 0});
+  stats.mirror_processes.resize(1);
+  stats.transport.peers.try_emplace(NodeId(2));
+  stats.security.issuers.resize(1);
+  stats.quotas.throttled.resize(1);
+  stats.grpc.methods.push_back({.service = "Log", .method = "Produce"});
+  stats.grpc.groups.emplace_back().complete = true;
+  stats.kafka.requests.push_back({.request = "Fetch"});
+  stats.tls.days_left = 1;
+  stats.tls.failed_handshakes["grpc"] = 1;
+  stats.tls.plaintext_connections["grpc"] = 1;
+  return stats;
+}
+
+/// Makes `{a,b}` of `name{a="x",b="y"} 1`. REQUIRES: no value holds a comma, a brace or a `=`.
+std::string LabelNamesOf(const std::string& series) {
+  std::string names;
+  for (size_t at = series.find('{'); at != std::string::npos; at = series.find(',', at + 1)) {
+    names += series.substr(at, series.find('=', at) - at);
+  }
+  return names.empty() ? names : names + "}";
+}
+
 TEST(ReferenceTest, RowsComeAndGoAndKeepWhatWasWrittenByHand) {
   const std::string head = "| other |\n| b |\n\n| key | value | note |\n| --- | --- | --- |\n";
   EXPECT_EQ(Regenerated(head + "| b | old | kept |\n| gone | 1 | |\n\ntext\n", "| key |",
@@ -150,6 +185,20 @@ TEST(ReferenceTest, QueueSettingsAreUpToDate) {
     rows.push_back({{Code(key.name), Code(key.default_value)}, " " + key.documentation + " |"});
   }
   Generate("docs/develop/queues.md", "| setting |", rows);
+}
+
+TEST(ReferenceTest, MetricsAreUpToDate) {
+  std::vector<Row> rows;
+  for (const Family& family : FamiliesOf(StatsWithEverySeries())) {
+    // HELP, TYPE and the series. The last series of a histogram is its count, which has no `le`.
+    std::vector<std::string> lines;
+    std::istringstream text(Expose({family}));
+    for (std::string line; std::getline(text, line);) lines.push_back(line);
+    ASSERT_GT(lines.size(), 2U) << "give " << family.name() << " a series in StatsWithEverySeries";
+    const std::string type = lines[1].substr(lines[1].rfind(' ') + 1);
+    rows.push_back({{Code(family.name() + LabelNamesOf(lines.back())), type, family.help()}, " |"});
+  }
+  Generate("docs/reference/metrics.md", "| metric |", rows);
 }
 
 TEST(ReferenceTest, RightsOfCallsAreUpToDate) {

@@ -1,5 +1,5 @@
 """The alert rules and the dashboard of deploy/: promtool accepts them, they ask only for metrics that
-docs/reference/metrics.md lists (which monitoring_tests holds to what a node prints), and each alert fires in its
+docs/reference/metrics.md lists (which reference_tests generates from the program), and each alert fires in its
 incident and in no other.
 """
 

@@ -1,5 +1,5 @@
-// The metrics of a node by name: whatever the numbers are, a scraper can read them, their number is
-// bounded, and docs/reference/metrics.md explains each of them and no other.
+// The metrics of a node by name: whatever the numbers are, a scraper can read them, and their
+// number is bounded.
 #include "server/monitoring/families.h"
 
 #include <gmock/gmock.h>
@@ -7,7 +7,6 @@
 
 #include <set>
 
-#include "tests/server/monitoring/metrics_doc.h"
 #include "tests/server/monitoring/strict_parser.h"
 
 namespace jangada::server {
@@ -110,9 +109,6 @@ TEST(FamiliesTest, TheBackupHasSeriesOnlyWithABucketAndItsAgeOnlyOnceItIsKnown) 
   EXPECT_EQ(scrape.Value("jangada_backup_age_seconds"), 2.5);
   EXPECT_EQ(scrape.Value("jangada_backup_stored_bytes"), 7);
   EXPECT_EQ(scrape.Value("jangada_bucket_requests_total{kind=\"list\"}"), 3);
-  EXPECT_THAT(testing::Disagreements(
-                  testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/reference/metrics.md"), scrape),
-              ::testing::Not(::testing::Contains(::testing::HasSubstr("jangada_b"))));
 }
 
 TEST(FamiliesTest, TheSameFamiliesAreThereWhenThereIsNothingToCount) {
@@ -120,15 +116,6 @@ TEST(FamiliesTest, TheSameFamiliesAreThereWhenThereIsNothingToCount) {
   for (const Family& family : FamiliesOf(Sample(0))) full.insert(family.name());
   for (const Family& family : FamiliesOf(NodeStats())) empty.insert(family.name());
   EXPECT_EQ(full, empty);
-}
-
-TEST(FamiliesTest, TheManualExplainsEachAndNoOther) {
-  NodeStats stats = Sample(1);
-  stats.per_partition = true;
-  const auto explained = testing::ReadMetricsDoc(JANGADA_SOURCE_DIR "/docs/reference/metrics.md");
-  EXPECT_GT(explained.size(), 50u);
-  EXPECT_THAT(testing::Disagreements(explained, ParseStrictly(Expose(FamiliesOf(stats)))),
-              IsEmpty());
 }
 
 TEST(FamiliesTest, OursBearOurNameAndTheProcessesTheUsualOnes) {
