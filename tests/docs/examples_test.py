@@ -14,6 +14,8 @@ import tempfile
 import time
 import unittest
 
+import jangada
+
 from tests.docs import topic_with_holes as holes
 from tests.docs import workshop
 from tests.docs.workshop import harness, python_clients
@@ -137,13 +139,27 @@ class ExamplesTest(unittest.TestCase):
         with harness.Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
             for topic in ("payments", "orders"):
                 holes.fill(cluster, topic)
-            for name, *words in (["payments_consumer", holes.RECORDS], ["bill_orders"], ["hello"]):
+            for name, *words in (["payments_consumer", holes.RECORDS], ["payments_notifier", holes.RECORDS],
+                                 ["bill_orders"], ["hello"]):
                 self.assertEqual(holes.read_with(*self.program("cpp", name), cluster.addresses(), *words), holes.PAYMENTS)
             cluster.run("topic", "create", "ledger")
             for name, *words in (["payments_settler"], ["payments_worker", "a"]):
                 self.addCleanup(Reader([*self.program("cpp", name), cluster.addresses(), *words], self.folder, name).end)
             harness.wait_until(lambda: cluster.run("consume", "ledger").count(holes.PAYMENTS[-1]) == 2, 60, "both programs", 0.2)
             self.assertCountEqual(holes.payments_in(cluster.run("consume", "ledger")), holes.PAYMENTS * 2)
+
+    def test_book_payments_reads_its_ledger_past_an_aborted_transaction(self):
+        """Its ledger holds no committed record of another writer, and has no keys for compaction."""
+        with harness.Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
+            with jangada.Client(cluster.addresses(), timeout=holes.WAIT) as client:
+                client.create_topic("ledger")
+                producer = jangada.Producer(client, transactional_id="mistaken")
+                producer.begin_transaction()
+                producer.send("ledger", "0").result()
+                producer.abort_transaction()
+            printed = workshop.run(*self.program("cpp", "book_payments"), "right", 0, timeout=holes.WAIT,
+                                   env=dict(os.environ, JANGADA_BOOTSTRAP=cluster.addresses()))
+        self.assertRegex(printed, r"passed: [1-9]\d* payments")
 
     def test_send_orders_fails_with_a_warning_on_stderr_where_its_topic_is_missing(self):
         with harness.Cluster(nodes=1, settings=["shards=1"]) as cluster:

@@ -91,7 +91,8 @@ class GoExampleTest(unittest.TestCase):
 
         with Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
             holes.fill(cluster, "payments")
-            self.assertEqual(holes.read_with(self.folder / "bin" / "member", cluster.addresses()), holes.PAYMENTS)
+            for name in ("member", "worker"):
+                self.assertEqual(holes.read_with(self.folder / "bin" / name, cluster.addresses()), holes.PAYMENTS)
 
     def check_that_two_workers_accept_each_payment_and_reject_the_rest(self) -> None:
         """No test of its own, which would build the programs again. One payment is there already."""

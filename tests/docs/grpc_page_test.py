@@ -4,6 +4,7 @@ The examples of one language share three nodes and run from the top of the page 
 what the `sh` block before it answers, field by field; "..." stands for any value, and fields may be left out.
 """
 
+import base64
 import json
 import os
 import pathlib
@@ -13,6 +14,7 @@ import subprocess
 import tempfile
 import unittest
 
+from tests.docs import topic_with_holes as holes
 from tests.docs import workshop
 
 PAGE = workshop.ROOT / "docs/develop/clients/grpc.md"
@@ -89,20 +91,22 @@ class ServiceTest(unittest.TestCase):
         self.assertFalse(agrees({"a": "..."}, {}))
         self.assertFalse(agrees([1], [1, 2]))
 
+    def run_cpp(self, cluster, examples):
+        code = self.of("cpp")[0][2]
+        for number, (heading, text) in enumerate(examples):
+            code += f"\n// {heading}\nstatic void Example{number}(const std::unique_ptr<Client>& client) {{\n{text}}}\n"
+        code += "\nint main() {\n  const auto client = Connect();\n"
+        for number, (heading, _) in enumerate(examples):
+            code += f'  std::cerr << "{heading}\\n";\n  Example{number}(client);\n'
+        (self.folder / "page.cc").write_text(workshop.with_ports_of(cluster, code + "}\n"))
+        (self.folder / "CMakeLists.txt").write_text(PROJECT)
+        # What an example makes to be looked at need not be used.
+        workshop.build_outside(self.folder, self.folder / "build", "-Wno-unused-variable")
+        return workshop.run(self.folder / "build" / "page", timeout=60)
+
     def test_the_cpp_examples_run(self):
-        (_, _, opening, _), *examples = self.of("cpp")
         with workshop.three_nodes(self.folder / "nodes") as cluster:
-            code = opening
-            for number, (heading, _, text, _) in enumerate(examples):
-                code += f"\n// {heading}\nstatic void Example{number}(const std::unique_ptr<Client>& client) {{\n{text}}}\n"
-            code += "\nint main() {\n  const auto client = Connect();\n"
-            for number, (heading, _, _, _) in enumerate(examples):
-                code += f'  std::cerr << "{heading}\\n";\n  Example{number}(client);\n'
-            (self.folder / "page.cc").write_text(workshop.with_ports_of(cluster, code + "}\n"))
-            (self.folder / "CMakeLists.txt").write_text(PROJECT)
-            # What an example makes to be looked at need not be used.
-            workshop.build_outside(self.folder, self.folder / "build", "-Wno-unused-variable")
-            workshop.run(self.folder / "build" / "page", timeout=60)
+            self.run_cpp(cluster, [(heading, text) for heading, _, text, _ in self.of("cpp")[1:]])
 
     def test_the_python_examples_run(self):
         python = workshop.python_clients.with_clients()
@@ -126,21 +130,25 @@ class ServiceTest(unittest.TestCase):
                     if heading != "Transactions" and re.search(r"[Ll]og[./](Consume|Fetch|ListOffsets)\b", text)]
 
         environment = dict(os.environ, PATH=f"{workshop.python_clients.TOOLS}:{os.environ['PATH']}")
-        settings = ["shards=1", "groups.partitions=1", "transactions.partitions=1", "groups.initial_rebalance_delay_ms=0"]
-        with workshop.harness.Cluster(nodes=1, settings=settings) as cluster:
-            cluster.run("topic", "create", "orders", "--partitions", "2", "--set", "cleanup.policy=compact")
-            for partition in "01":
-                produce = ["produce", "orders", "--partition", partition, "--key", "alice"]
-                cluster.run(*produce, "--value", "old")
-                cluster.run(*produce, "--value", "new", "--transaction")
-            workshop.harness.wait_until(lambda: cluster.run("consume", "orders").count("new") == 2, 60, "the markers")
-            cluster.run("topic", "compact", "orders", "--wait", "--timeout", "60")
-
+        with workshop.harness.Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
+            holes.fill(cluster, "orders")
             self.assertEqual((len(readers("sh")), len(readers("python"))), (3, 4))
-            for text in readers("sh"):
-                workshop.run("bash", "-euc", workshop.with_ports_of(cluster, text), env=environment, timeout=60)
+            code = workshop.with_ports_of(cluster, "".join(readers("sh")).replace('"partition": 1', '"partition": 0'))
+            printed = workshop.run("bash", "-euc", code, env=environment, timeout=60)
+            values = b"".join(map(base64.b64decode, re.findall(r'"value": "(.*)"', printed)))
+            self.assertEqual(holes.payments_in(values.decode()), holes.PAYMENTS * 2)
+
             code = self.of("python")[0][2] + "first = log_pb2.ProduceResponse()\n" + "".join(readers("python"))
-            code = workshop.with_ports_of(cluster, code.replace("assert read == 1004", "assert read == 2"))
+            code = workshop.with_ports_of(cluster, code.replace("read == 1004", f"read == {holes.RECORDS}"))
             printed = workshop.run(workshop.python_clients.with_clients(), "-c", code, timeout=60)
-            self.assertIn("[b'new'] come first", printed)
-            self.assertIn("2 orders were billed", printed)
+            self.assertEqual(holes.payments_in(printed), holes.PAYMENTS)
+            self.assertIn(f"{holes.RECORDS} orders were billed", printed)
+
+    def test_the_cpp_readers_get_through_transactions_and_compaction(self):
+        readers = [(heading, text.replace("read < 1002", f"read < {holes.RECORDS}").replace('== "alice"', '!= "alice"'))
+                   for heading, _, text, _ in self.of("cpp") if re.search(r"\b(Poll|ListOffsets)\(", text)]
+        with workshop.three_nodes(self.folder / "nodes") as cluster:
+            holes.fill(cluster, "orders")
+            printed = self.run_cpp(cluster, readers)
+        self.assertEqual(holes.payments_in(printed), holes.PAYMENTS)
+        self.assertIn(f"{holes.RECORDS} records of ", printed)

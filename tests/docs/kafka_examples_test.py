@@ -56,8 +56,7 @@ class KafkaExamplesTest(unittest.TestCase):
 
     def test_the_python_pair(self) -> None:
         self.play("python3", "payments")
-        self.assertEqual(self.read_through_holes("python3", "payments"),
-                         ["payment-kept", "payment-aborted", "payment-last"])
+        self.assertEqual(self.read_through_holes("python3", "payments"), holes.PAYMENTS)
 
     def test_the_java_pair(self) -> None:
         self.play("mvn", "keyed-payments")

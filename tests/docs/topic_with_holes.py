@@ -18,7 +18,7 @@ WRITER = """
 import json, subprocess, sys, jangada
 nodes, topic, *command = sys.argv[1:]
 def payment(name):
-    return json.dumps({"id": f"payment-{name}", "account": "any", "cents": 100})
+    return json.dumps({"id": f"payment-{name}", "account": "any", "cents": 100, "to": f"{name}@example.com"})
 with jangada.Client(nodes, timeout=60) as client:
     client.create_topic(topic, configs={"cleanup.policy": "compact"})
     for key, value in (("bob", payment("superseded")), ("alice", None), ("bob", payment("kept"))):

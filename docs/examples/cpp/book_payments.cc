@@ -41,10 +41,10 @@ void Book(Producer& producer, const std::string& payment) {
 
 // Whether the ledger holds the payments from `first` to before `end`, each once, and no more.
 bool LedgerIsExact(Client& client, Consumer& ledger, int first, int end) {
-  const auto entries = client.EndOffsets("ledger", kTimeoutMs).value().at({"ledger", 0});
+  const auto end_offset = client.EndOffsets("ledger", kTimeoutMs).value().at({"ledger", 0});
   int expected = first;
-  while (expected < entries) {
-    for (const auto& entry : ledger.Poll(kTimeoutMs).value().records) {
+  while (ledger.Position({"ledger", 0}).value_or(0) < end_offset) {  // offsets may have holes
+    for (const auto& entry : ledger.Poll(100).value().records) {
       const int payment = std::stoi(entry.value.value_or(""));
       if (payment < expected) std::cout << "FAILED: payment " << payment << " was booked twice\n";
       if (payment != expected++) return false;
@@ -80,7 +80,7 @@ int main(int argc, char** argv) {
 
   const auto book = is_naive ? BookNaively : Book;
   int booked = 0;
-  while (!stopping && std::chrono::steady_clock::now() < deadline) {
+  while (booked == 0 || (!stopping && std::chrono::steady_clock::now() < deadline)) {
     const int first = booked;
     while (booked < first + 100) book(producer, std::to_string(booked++));
     if (!LedgerIsExact(*client, ledger, first, booked)) return 1;
