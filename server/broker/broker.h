@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,6 +25,7 @@
 #include "server/cluster/node_status.h"
 #include "server/cluster/partition_view.h"
 #include "server/controller/cluster_changes.h"
+#include "server/partition/log_ends.h"
 #include "server/partition/requests.h"
 
 namespace jangada::server {
@@ -45,6 +47,21 @@ struct LogDirView {
 struct PartitionFetch {
   FetchRequest request;
   Callback<Result<FetchResult>> done;
+};
+
+/// For each ReadPosition, the ends of its log if the partition is idle, and else nullopt.
+using IdleEnds = std::vector<std::optional<LogEnds>>;
+
+/// One wait at many idle partitions. Several shards may call its functions at once.
+struct IdleWatch {
+  std::vector<ReadPosition> positions;
+  int64_t max_wait_us = 0;  // at most a second where a follower serves
+  /// Required. Once it is set the watch ends, sooner or later.
+  std::shared_ptr<const CancellationToken> abandoned;
+  /// The position with this index is no longer watched, and a Fetch tells what has changed there.
+  std::function<void(size_t)> on_changed;
+  /// A shard has stopped watching its other positions: the time is up, or it was abandoned.
+  std::function<void()> on_ended;
 };
 
 class GroupBroker;
@@ -72,6 +89,9 @@ class Broker {
   virtual void FetchAll(std::vector<PartitionFetch> fetches) {
     for (PartitionFetch& fetch : fetches) Fetch(std::move(fetch.request), std::move(fetch.done));
   }
+  /// Finds the partitions at which a Fetch would bring nothing, at a fraction of its cost.
+  virtual void FindIdle(std::vector<ReadPosition> positions, Callback<IdleEnds> done) = 0;
+  virtual void WatchIdle(IdleWatch watch) = 0;
   /// Linearizable: confirmed with a quorum. `timestamp_ms` or one of the constants above.
   virtual void ListOffset(TopicPartition where, int64_t timestamp_ms,
                           Callback<Result<ListedOffset>> done) = 0;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "server/broker/idle_partitions.h"
 #include "server/broker/limits.h"
 #include "server/broker/partition_access.h"
 #include "server/broker/partition_calls.h"
@@ -178,6 +179,12 @@ void LocalBroker::FetchAll(std::vector<PartitionFetch> fetches) {
     if (!shard.fetches.empty()) hand_over(std::move(shard));
   }
 }
+
+void LocalBroker::FindIdle(std::vector<ReadPosition> positions, Callback<IdleEnds> done) {
+  FindIdlePartitions(replicas_, std::move(positions), std::move(done));
+}
+
+void LocalBroker::WatchIdle(IdleWatch watch) { WatchIdlePartitions(replicas_, std::move(watch)); }
 
 void LocalBroker::ListOffset(TopicPartition where, int64_t timestamp_ms,
                              Callback<Result<ListedOffset>> done) {

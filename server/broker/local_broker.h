@@ -51,6 +51,8 @@ class LocalBroker final : public Broker {
   void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) override;
   void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) override;
   void FetchAll(std::vector<PartitionFetch> fetches) override;
+  void FindIdle(std::vector<ReadPosition> positions, Callback<IdleEnds> done) override;
+  void WatchIdle(IdleWatch watch) override;
   void ListOffset(TopicPartition where, int64_t timestamp_ms,
                   Callback<Result<ListedOffset>> done) override;
   void DescribePartition(TopicPartition where, Callback<Result<PartitionView>> done) override;

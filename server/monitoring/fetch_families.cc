@@ -9,7 +9,9 @@ void AddFetchFamilies(const ReplicaCounters& counters, const KafkaStats& kafka,
   const auto add = [&out](const char* name, const char* help, uint64_t value) {
     out.emplace_back(name, MetricType::kCounter, help).Add(static_cast<double>(value));
   };
-  add("jangada_fetches_total", "Fetches that replicas here answered.", counters.fetches);
+  add("jangada_fetches_total",
+      "Fetches that replicas here answered, without the idle partitions of Kafka's fetches.",
+      counters.fetches);
   add("jangada_fetched_batches_total", "Batches in those answers.", counters.fetched_batches);
   add("jangada_fetched_bytes_total", "Bytes of those batches: what consumers took out.",
       counters.fetched_bytes);

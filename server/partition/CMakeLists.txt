@@ -3,7 +3,7 @@ jangada_library(jangada_partition
   SOURCES partition.cc partition_commands.cc partition_state.cc open_transactions.cc producers.cc
           appender.cc batch_proposer.cc batch_validator.cc participant.cc refusing_topics.cc timestamp_limits.cc unknown_producers.cc waiting_batches.cc
           duplicate_checker.cc original_search.cc record_comparison.cc repeated_batches.cc
-          abort_finder.cc fetch_waiters.cc fetcher.cc offset_finder.cc
+          abort_finder.cc fetch_waiters.cc fetcher.cc log_watchers.cc offset_finder.cc
           lost_batches.cc lost_markers.cc producer_expiry.cc records_end.cc retention.cc trimmer.cc
           cleaning_survey.cc compaction_state.cc compactor.cc dirt_gauge.cc
           mirror/fence.cc mirror/importer.cc

@@ -18,7 +18,7 @@ class FetchWaiters {
   enum class Wake : uint8_t {
     kRecords,     // what it waited for is there
     kTimeUp,      // answer what there is
-    kNotServing,  // leadership was lost, or the node is stopping
+    kNotServing,  // leadership was lost, records were deleted, or the node is stopping
   };
 
   FetchWaiters(Executor& executor, size_t max_waiters)

@@ -13,8 +13,6 @@ namespace {
 constexpr int64_t kLongestWaitUs = 3'600'000'000;  // an hour; also keeps sums from overflowing
 /// A reader that comes from the leader may be a moment ahead of the follower.
 constexpr int64_t kCatchUpUs = 500'000;
-/// Nothing wakes a reader when its follower falls behind or is cut off, so it asks this often.
-constexpr int64_t kLongestFollowerWaitUs = 1'000'000;
 
 constexpr int64_t kBucketPatienceUs = 5'000'000;  // see FetchRequest::awaits_bucket
 constexpr int64_t kAskGateAgainUs = 250'000;
@@ -49,6 +47,7 @@ Error FetchCancelled() {
 
 Fetcher::Fetcher(const PartitionCore& core)
     : core_(core),
+      watchers_(core.options().max_fetch_waiters),
       aborts_(core),
       waiters_{.fetches = {core.executor(), core.options().max_fetch_waiters}},
       stable_waiters_{.fetches = {core.executor(), core.options().max_fetch_waiters}} {}
@@ -284,6 +283,41 @@ void Fetcher::OnRemoteRead(Fetch fetch, Result<bucket::RemoteRecords> read, int6
   fetch.done(std::move(result));
 }
 
+// ---- idle partitions ----
+
+LogEnds Fetcher::ends() const {
+  return {.log_start_offset = state_.log_start_offset(),
+          .last_stable_offset = state_.last_stable_offset(),
+          .high_watermark = state_.high_watermark()};
+}
+
+std::optional<LogEnds> Fetcher::EndsIfIdle(const ReadPosition& position) {
+  if (!leader_ends_) {
+    if (core_.in_trash() || core_.is_restoring()) return std::nullopt;
+    if (replica_.IsReadyLeader()) leader_ends_ = ends();
+  }
+  if (leader_ends_) {
+    if (position.leader_epoch >= 0 && position.leader_epoch != leader_epoch_) return std::nullopt;
+  } else {
+    if (!position.follower_may_serve || !replica_.IsFollowerInSync()) return std::nullopt;
+    replica_.ExpectReaders();
+  }
+  const LogEnds now = leader_ends_ ? *leader_ends_ : ends();
+  const int64_t end = position.read_committed ? now.last_stable_offset : now.high_watermark;
+  const bool is_idle = std::max(end, now.log_start_offset) <= position.offset &&
+                       position.offset <= now.high_watermark;
+  return is_idle ? std::optional(now) : std::nullopt;
+}
+
+bool Fetcher::Watch(const ReadPosition& position, LogWatcher* watcher) {
+  return EndsIfIdle(position) && watchers_.Add(watcher);
+}
+
+void Fetcher::WakeWatchers() {
+  leader_ends_.reset();
+  watchers_.WakeAll();
+}
+
 // ---- long polls ----
 
 Fetcher::Waiters& Fetcher::WaitersFor(const Fetch& fetch) {
@@ -305,11 +339,16 @@ void Fetcher::WaitForMore(Fetch fetch, size_t missing_bytes) {
                       });
 }
 
-void Fetcher::OnEntryApplied(const raft::Entry& entry, int64_t old_stable_offset) {
+void Fetcher::OnEntryApplied(const raft::Entry& entry, const LogEnds& before) {
+  WakeWatchers();
+  // A long poll may be waiting for more bytes behind records that have just been deleted.
+  if (state_.log_start_offset() != before.log_start_offset && waiting_fetches() > 0) {
+    core_.executor().Defer(core_.lifetime().Guard([this] { WakeAll(); }));
+  }
   unstable_bytes_ += entry.payload.size();
   const int64_t stable_offset = state_.last_stable_offset();
   // Where other transactions stay open this is more than became stable: some wake too early.
-  if (stable_offset != old_stable_offset) TellWaiters(stable_waiters_, unstable_bytes_);
+  if (stable_offset != before.last_stable_offset) TellWaiters(stable_waiters_, unstable_bytes_);
   if (stable_offset == state_.high_watermark()) unstable_bytes_ = 0;
 }
 
@@ -327,8 +366,14 @@ void Fetcher::TellWaiters(Waiters& waiters, size_t bytes) {
 }
 
 void Fetcher::WakeAll() {
+  WakeWatchers();
   waiters_.fetches.WakeAll(FetchWaiters::Wake::kNotServing);
   stable_waiters_.fetches.WakeAll(FetchWaiters::Wake::kNotServing);
+}
+
+void Fetcher::OnLeaderReady(raft::Term term) {
+  leader_epoch_ = static_cast<int32_t>(term);
+  aborts_.OnLeaderReady();
 }
 
 void Fetcher::OnLeadershipLost() {

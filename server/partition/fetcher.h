@@ -15,6 +15,8 @@
 #include "base/callback.h"
 #include "server/partition/abort_finder.h"
 #include "server/partition/fetch_waiters.h"
+#include "server/partition/log_ends.h"
+#include "server/partition/log_watchers.h"
 #include "server/partition/partition_core.h"
 #include "server/partition/requests.h"
 
@@ -28,25 +30,35 @@ class Fetcher {
  public:
   using Done = Callback<Result<FetchResult>>;
 
+  /// Nothing wakes a reader when its follower falls behind or is cut off, so it asks this often.
+  static constexpr int64_t kLongestFollowerWaitUs = 1'000'000;
+
   explicit Fetcher(const PartitionCore& core);
   Fetcher(const Fetcher&) = delete;
   Fetcher& operator=(const Fetcher&) = delete;
 
   /// See Partition::Read.
   void Read(FetchRequest request, Done done);
+  /// nullopt: a Read at this position may bring records or an error, or the reader knows another
+  /// epoch than this leader's.
+  std::optional<LogEnds> EndsIfIdle(const ReadPosition& position);
+  /// `watcher` is woken when an entry is applied, or this replica stops serving. False: the
+  /// partition is not idle, or has too many watchers.
+  bool Watch(const ReadPosition& position, LogWatcher* watcher);
   /// Every long poll checks again whether this replica serves, and ends if it does not.
   void WakeAll();
 
   /// An entry of any type was applied.
-  void OnEntryApplied(const raft::Entry& entry, int64_t old_stable_offset);
+  void OnEntryApplied(const raft::Entry& entry, const LogEnds& before);
   void OnBatchApplied(const raft::Entry& entry);
-  void OnLeaderReady() { aborts_.OnLeaderReady(); }
+  void OnLeaderReady(raft::Term term);
   void OnLeadershipLost();
 
+  LogEnds ends() const;
   /// Only those that concern fetches are set.
   const ReplicaCounters& counters() const { return counters_; }
   size_t waiting_fetches() const {
-    return waiters_.fetches.size() + stable_waiters_.fetches.size();
+    return waiters_.fetches.size() + stable_waiters_.fetches.size() + watchers_.size();
   }
 
  private:
@@ -89,6 +101,7 @@ class Fetcher {
   void AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_offset);
   bool MayHaveLostAborts(const Fetch& fetch) const;
 
+  void WakeWatchers();
   Waiters& WaitersFor(const Fetch& fetch);
   void WaitForMore(Fetch fetch, size_t missing_bytes);
   void TellWaiters(Waiters& waiters, size_t bytes);
@@ -102,6 +115,12 @@ class Fetcher {
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();
   Replica& replica_ = core_.replica();
+
+  // A fetch of an idle partition touches only these three. The state and the replica lie scattered
+  // in memory, and cache misses are most of what a wide fetch costs.
+  std::optional<LogEnds> leader_ends_;  // a copy, while it leads and nothing has changed
+  int32_t leader_epoch_ = -1;
+  LogWatchers watchers_;
 
   AbortFinder aborts_;
   Waiters waiters_;

@@ -37,11 +37,11 @@ class Partition::Machine final : public StateMachine {
                                 "a partition's log has a command that this program does not know; "
                                 "run the version that wrote it"});
     }
-    const int64_t old_log_start = state_.local_start_offset();
-    const int64_t old_stable_offset = state_.last_stable_offset();
+    const int64_t old_local_start = state_.local_start_offset();
+    const LogEnds before = partition_.fetcher_.ends();
     command ? state_.Apply(entry, *command) : state_.Apply(entry);
     if (command) partition_.OnCommand(*command);
-    partition_.OnApplied(entry, old_log_start, old_stable_offset);
+    partition_.OnApplied(entry, old_local_start, before);
   }
   Bytes EncodeState() const override { return state_.Encode(); }
   bool AppliedEverything() const override { return !stuck_; }
@@ -59,7 +59,7 @@ class Partition::Machine final : public StateMachine {
     partition_.queues_.CountRuns();
     return {};
   }
-  void OnLeaderReady(raft::Term) override { partition_.OnLeaderReady(); }
+  void OnLeaderReady(raft::Term term) override { partition_.OnLeaderReady(term); }
   void OnTransferBegins() override { partition_.queues_.OnTransferBegins(); }
   void OnLeadershipLost() override { partition_.OnLeadershipLost(); }
 
@@ -98,14 +98,14 @@ void Partition::OnCommand(const PartitionCommand& command) {
   if (const auto* settle = std::get_if<queues::SettleQueue>(&command)) queues_.OnSettled(*settle);
   queues_.CountRuns();
   if (!std::holds_alternative<bucket::BucketCommand>(command)) core_.CountQueueChange();
-  if (restorer_ != nullptr && !core_.is_restoring()) OnLeaderReady();
+  if (restorer_ != nullptr && !core_.is_restoring()) OnLeaderReady(replica_.status().term);
 }
 
-void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
-                          int64_t old_stable_offset) {
-  if (state_.local_start_offset() != old_log_start) replica_.OnLogStartMoved();
+void Partition::OnApplied(const raft::Entry& entry, int64_t old_local_start,
+                          const LogEnds& before) {
+  if (state_.local_start_offset() != old_local_start) replica_.OnLogStartMoved();
   appender_.OnEntryApplied();
-  fetcher_.OnEntryApplied(entry, old_stable_offset);
+  fetcher_.OnEntryApplied(entry, before);
   queues_.OnLogChanged();
   if (entry.type != raft::EntryType::kRecords) return;
   appender_.OnBatchApplied(entry);
@@ -114,7 +114,7 @@ void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
   if (bucket_leader_ != nullptr) bucket_leader_->uploader.OnBatchApplied(entry.payload.size());
 }
 
-void Partition::OnLeaderReady() {
+void Partition::OnLeaderReady(raft::Term term) {
   const bool has_bucket = core_.options().bucket != nullptr;
   restorer_ = has_bucket && core_.is_restoring() ? std::make_unique<Restorer>(core_) : nullptr;
   if (core_.is_restoring()) return;
@@ -124,7 +124,7 @@ void Partition::OnLeaderReady() {
   trimmer_.OnLeaderReady();
   producer_expiry_.OnLeaderReady();
   UpdateCompactor();
-  fetcher_.OnLeaderReady();
+  fetcher_.OnLeaderReady(term);
   appender_.OnLeaderReady();
   queues_.Follow();
 }

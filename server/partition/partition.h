@@ -87,6 +87,8 @@ class Partition final : public ReplicatedLog {
   /// stable offset. With less than `min_bytes` to give it waits up to `max_wait_us`, then answers
   /// what there is. kOffsetOutOfRange names the valid range. `request.where` is not looked at.
   void Read(FetchRequest request, Callback<Result<FetchResult>> done);
+  /// For fetches of many partitions, most of which are idle.
+  Fetcher& fetcher() { return fetcher_; }
 
   /// Linearizable. `timestamp_ms`, or kLatestOffset (the high watermark), kEarliestOffset,
   /// kMaxTimestampOffset and their like. Also kTimeout.
@@ -147,8 +149,8 @@ class Partition final : public ReplicatedLog {
   class Machine;
 
   void OnCommand(const PartitionCommand& command);
-  void OnApplied(const raft::Entry& entry, int64_t old_log_start, int64_t old_stable_offset);
-  void OnLeaderReady();
+  void OnApplied(const raft::Entry& entry, int64_t old_local_start, const LogEnds& before);
+  void OnLeaderReady(raft::Term term);
   void OnLeadershipLost();
   void UpdateCompactor();
   void UpdateImporter();

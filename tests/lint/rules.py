@@ -60,7 +60,7 @@ WALLS = {
                     "server/controller/queue_records", "server/controller/backup_records", "server/controller/mirror_records",
                     "server/controller/records_uuid.h", "server/bucket/chunk.cc", "server/backup/",
                     "server/broker/queue_calls.cc", "server/broker/queue_messages", "client/"],
-    "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
+    "boost/": ["base/shard", "server/partition/log_watchers.h", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc", "client/mirror/name_pattern.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",

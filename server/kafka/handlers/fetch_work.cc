@@ -1,6 +1,7 @@
 #include "server/kafka/handlers/fetch_work.h"
 
 #include <algorithm>
+#include <functional>
 #include <span>
 #include <utility>
 
@@ -21,6 +22,10 @@ constexpr int32_t kNoRoomPauseMs = 100;
 /// follows makes clients pause about as long.
 constexpr int64_t kDownloadWaitUs = 500'000;
 
+size_t MaxBytesOf(const FetchRequest::Partition& asked) {
+  return static_cast<size_t>(std::max(asked.max_bytes, 1));
+}
+
 }  // namespace
 
 void FetchWork::Start() {
@@ -33,66 +38,114 @@ void FetchWork::Start() {
   max_bytes_ = std::min(static_cast<size_t>(std::max(request.max_bytes, 1)), kMaxKafkaFetchBytes);
   min_bytes_ = std::min(min_bytes_, max_bytes_);
   read_committed_ = request.isolation_level == kReadCommitted;
-  Prepare();
-  size_t wanted = 0;
-  for (const Part& part : parts_) wanted = std::min(wanted + part.max_bytes, max_bytes_);
+  const size_t wanted = std::min(Prepare(), max_bytes_);
   share_ = call_.shared().fetch_bytes.ShareOf(call_.connection().address());
   share_.Reserve(wanted, kMinFetchBytes);
   max_bytes_ = share_.bytes();
   if (max_bytes_ < wanted) min_bytes_ = std::min(min_bytes_, max_bytes_);
   if (max_bytes_ == 0 && wanted > 0) response_.throttle_time_ms = kNoRoomPauseMs;
-  ReadMore();
+  call_.broker().FindIdle(IdlePositions(), [work = shared_from_this()](IdleEnds ends) {
+    work->call_.Continue([work, ends = std::move(ends)] { work->OnIdleFound(ends); });
+  });
 }
 
-void FetchWork::Prepare() {
+size_t FetchWork::Prepare() {
   const ClusterView view(call_);
   const bool by_id = call_.version() >= kFirstWithIds;
   if (!call_.request.rack_id.empty()) nearest_.emplace(call_, view);
-  response_.topics.reserve(call_.request.topics.size());
-  for (const FetchRequest::Topic& topic : call_.request.topics) {
-    FetchResponse::Topic& answer = response_.topics.emplace_back();
-    answer.name = topic.name;
+  size_t wanted = 0;
+  response_.topics.resize(call_.request.topics.size());
+  for (Place place; place.topic < response_.topics.size(); ++place.topic) {
+    const FetchRequest::Topic& topic = call_.request.topics[place.topic];
+    const TopicInfo* known = by_id ? view.FindTopic(topic.id) : view.FindTopic(topic.name);
+    FetchResponse::Topic& answer = response_.topics[place.topic];
+    answer.name = known != nullptr ? known->name : topic.name;
     answer.id = topic.id;
-    const TopicInfo* known = by_id ? view.FindTopic(topic.id) : nullptr;
-    const std::string& name = known != nullptr ? known->name : topic.name;
-    for (const FetchRequest::Partition& asked : topic.partitions) {
-      Part part{.topic = response_.topics.size() - 1,
-                .place = answer.partitions.size(),
-                .where = {name, asked.index},
-                .offset = asked.fetch_offset,
-                .max_bytes = static_cast<size_t>(std::max(asked.max_bytes, 1))};
-      FetchResponse::Partition& partition = answer.partitions.emplace_back();
-      partition.index = asked.index;
+    answer.partitions.resize(topic.partitions.size());
+    for (place.partition = 0; place.partition < topic.partitions.size(); ++place.partition) {
+      FetchResponse::Partition& partition = AnswerAt(place);
+      partition.index = AskedAt(place).index;
       partition.records.emplace();
       if (read_committed_) partition.aborted_transactions.emplace();
-      if (by_id && known == nullptr) {
-        Fail(part, Code::kUnknownTopicId);
-      } else {
-        Admit(std::move(part), asked, view);
-      }
+      by_id&& known == nullptr ? Fail(place, Code::kUnknownTopicId) : Admit(place, known);
+      if (partition.error_code == Code::kNone) wanted += MaxBytesOf(AskedAt(place));
     }
   }
+  return wanted;
 }
 
-void FetchWork::Admit(Part part, const FetchRequest::Partition& asked, const ClusterView& view) {
-  const Code code = CheckLeaderEpoch(call_.broker(), part.where, asked.current_leader_epoch);
-  if (code != Code::kNone) return Fail(part, code);
-  if (IsInternalPartition(view.metadata(), part.where)) {
-    if (part.offset != 0) return Fail(part, Code::kOffsetOutOfRange);
-    FetchResponse::Partition& answer = AnswerOf(part);
+void FetchWork::Admit(Place place, const TopicInfo* topic) {
+  const FetchRequest::Partition& asked = AskedAt(place);
+  const auto number = static_cast<size_t>(asked.index);
+  if (topic == nullptr || number >= topic->partitions.size()) {
+    return Fail(place, Code::kUnknownTopicOrPartition);
+  }
+  if (topic->kind != TopicKind::kRecords) {
+    const Code code =
+        CheckLeaderEpoch(call_.broker(), PartitionAt(place), asked.current_leader_epoch);
+    if (code != Code::kNone) return Fail(place, code);
+    if (asked.fetch_offset != 0) return Fail(place, Code::kOffsetOutOfRange);
+    FetchResponse::Partition& answer = AnswerAt(place);
     answer.high_watermark = answer.last_stable_offset = answer.log_start_offset = 0;
-    internal_ = std::move(part.where);
+    internal_ = PartitionAt(place);
     return;
   }
-  if (nearest_) part.route = nearest_->RouteOf(part.where, asked);
-  if (part.route.refusal != Code::kNone) return Fail(part, part.route.refusal);
-  parts_.push_back(std::move(part));
+  NearestReplica::Route route;
+  if (nearest_) route = nearest_->RouteOf(PartitionAt(place), asked);
+  if (route.refusal != Code::kNone) return Fail(place, route.refusal);
+  if (!route.nearer.empty()) return AdmitPart(place, std::move(route));
+  idle_.push_back({.place = place,
+                   .position = {.group = topic->partitions[number].group,
+                                .offset = asked.fetch_offset,
+                                .leader_epoch = asked.current_leader_epoch,
+                                .read_committed = read_committed_,
+                                .follower_may_serve = route.follower_may_serve}});
 }
 
-void FetchWork::Fail(const Part& part, Code code) {
+/// Nobody else uses this object yet.
+void FetchWork::OnIdleFound(const IdleEnds& ends) {
+  for (size_t index = 0; index < idle_.size(); ++index) {
+    Idle& idle = idle_[index];
+    if (const std::optional<LogEnds>& found = ends[index]) {
+      FetchResponse::Partition& answer = AnswerAt(idle.place);
+      answer.high_watermark = found->high_watermark;
+      answer.last_stable_offset = found->last_stable_offset;
+      answer.log_start_offset = found->log_start_offset;
+    } else {
+      idle.has_part = true;
+      AdmitPart(idle.place, {.follower_may_serve = idle.position.follower_may_serve});
+    }
+  }
+  if (nearest_) std::ranges::sort(parts_, {}, &Part::place);  // Admit has added some before
+  ReadMore();
+}
+
+void FetchWork::AdmitPart(Place place, NearestReplica::Route route) {
+  const Code code =
+      CheckLeaderEpoch(call_.broker(), PartitionAt(place), AskedAt(place).current_leader_epoch);
+  if (code != Code::kNone) return Fail(place, code);
+  AddPart(place, std::move(route));
+}
+
+void FetchWork::AddPart(Place place, NearestReplica::Route route) {
+  parts_.push_back({.place = place,
+                    .where = PartitionAt(place),
+                    .offset = AskedAt(place).fetch_offset,
+                    .max_bytes = MaxBytesOf(AskedAt(place)),
+                    .route = std::move(route)});
+}
+
+std::vector<ReadPosition> FetchWork::IdlePositions() const {
+  std::vector<ReadPosition> positions;
+  positions.reserve(idle_.size());
+  for (const Idle& idle : idle_) positions.push_back(idle.position);
+  return positions;
+}
+
+void FetchWork::Fail(Place place, Code code) {
   urgent_ = true;
   // Versions before 6 do not know the storage error, and kafka-go does not retry it.
-  AnswerOf(part).error_code = code == Code::kKafkaStorageError ? Code::kNotLeaderOrFollower : code;
+  AnswerAt(place).error_code = code == Code::kKafkaStorageError ? Code::kNotLeaderOrFollower : code;
 }
 
 /// Replaces what the part had. REQUIRES: the lock, or nobody else yet.
@@ -100,8 +153,8 @@ void FetchWork::Take(Part* part, Result<FetchResult> result) {
   bytes_ -= std::exchange(part->bytes, 0);
   part->batches.clear();
   part->is_downloading = result.ok() && result->next_offset == part->offset;
-  if (!result.ok()) return Fail(*part, ReadCodeOf(result.error().code));
-  FetchResponse::Partition& answer = AnswerOf(*part);
+  if (!result.ok()) return Fail(part->place, ReadCodeOf(result.error().code));
+  FetchResponse::Partition& answer = AnswerAt(part->place);
   answer.high_watermark = result->high_watermark;
   answer.last_stable_offset = result->last_stable_offset;
   answer.log_start_offset = result->log_start_offset;
@@ -137,7 +190,7 @@ std::vector<PartitionFetch> FetchWork::PlanRound() {
   for (size_t index = next_; index < parts_.size() && (room > 0 || first_round_); ++index) {
     const Part& part = parts_[index];
     if (room > 0) next_ = index + 1;
-    const FetchResponse::Partition& known = AnswerOf(part);
+    const FetchResponse::Partition& known = AnswerAt(part.place);
     const int64_t end = read_committed_ ? known.last_stable_offset : known.high_watermark;
     const bool has_records =
         known.error_code == Code::kNone && known.preferred_read_replica < 0 && end > part.offset;
@@ -187,7 +240,7 @@ void FetchWork::AfterReading() {
     wait = !urgent_ && bytes_ < min_bytes_ && left_us > 0;
     share_.ShrinkTo(bytes_);
   }
-  if (wait && !parts_.empty()) return Wait(left_us);
+  if (wait && (!parts_.empty() || !idle_.empty())) return Wait(left_us);
   if (wait && internal_) return WaitForNothing(*internal_, left_us);
   Finish();
 }
@@ -196,33 +249,71 @@ void FetchWork::AfterReading() {
 
 void FetchWork::Wait(int64_t left_us) {
   std::vector<PartitionFetch> asks;
+  IdleWatch watch;
   {
     const std::lock_guard lock(mutex_);
     const uint64_t wait = ++wait_;
     downloads_->BeginRound();
     waiters_ = std::make_shared<CancellationToken>(call_.gone());
+    std::erase_if(idle_, [](const Idle& idle) { return idle.has_part; });
     // Of what is missing one partition at least will get this share or more.
-    const size_t share = (min_bytes_ - bytes_ + parts_.size() - 1) / parts_.size();
-    for (Part& part : parts_) {
-      part.awaited = part.bytes + share;
-      asks.push_back(
-          {{.where = part.where,
-            .offset = part.offset,
-            .max_bytes =
-                std::clamp(part.max_bytes, part.awaited, std::max(part.awaited, kWaitReadBytes)),
-            .min_bytes = part.awaited,
-            .max_wait_us = left_us,
-            .abandoned = waiters_,
-            .read_committed = read_committed_,
-            .follower_may_serve = part.route.follower_may_serve,
-            .awaits_bucket = false,
-            .downloads = downloads_},
-           [work = shared_from_this(), wait, index = asks.size()](Result<FetchResult> result) {
-             work->OnWaited(wait, index, std::move(result));
-           }});
-    }
+    const size_t partitions = parts_.size() + idle_.size();
+    awaited_of_each_ = (min_bytes_ - bytes_ + partitions - 1) / partitions;
+    for (size_t index = 0; index < parts_.size(); ++index)
+      asks.push_back(WaitOfPart(index, left_us));
+    watch = {.positions = IdlePositions(),
+             .max_wait_us = left_us,
+             .abandoned = waiters_,
+             .on_changed = std::bind_front(&FetchWork::OnIdleChanged, shared_from_this(), wait),
+             .on_ended = std::bind_front(&FetchWork::OnWatchEnded, shared_from_this(), wait)};
   }
   call_.broker().FetchAll(std::move(asks));
+  call_.broker().WatchIdle(std::move(watch));
+}
+
+/// REQUIRES: the lock.
+PartitionFetch FetchWork::WaitOfPart(size_t index, int64_t left_us) {
+  Part& part = parts_[index];
+  part.awaited = part.bytes + awaited_of_each_;
+  return {{.where = part.where,
+           .offset = part.offset,
+           .max_bytes =
+               std::clamp(part.max_bytes, part.awaited, std::max(part.awaited, kWaitReadBytes)),
+           .min_bytes = part.awaited,
+           .max_wait_us = left_us,
+           .abandoned = waiters_,
+           .read_committed = read_committed_,
+           .follower_may_serve = part.route.follower_may_serve,
+           .awaits_bucket = false,
+           .downloads = downloads_},
+          [work = shared_from_this(), wait = wait_.load(), index](Result<FetchResult> result) {
+            work->OnWaited(wait, index, std::move(result));
+          }};
+}
+
+void FetchWork::OnIdleChanged(uint64_t wait, size_t index) {
+  if (wait != wait_) return;
+  std::unique_lock lock(mutex_);
+  if (wait != wait_) return;
+  Idle& idle = idle_[index];
+  idle.has_part = true;
+  AddPart(idle.place, {.follower_may_serve = idle.position.follower_may_serve});
+  PartitionFetch fetch = WaitOfPart(parts_.size() - 1, deadline_us_ - call_.shared().NowUs());
+  lock.unlock();
+  call_.broker().Fetch(std::move(fetch.request), std::move(fetch.done));
+}
+
+void FetchWork::OnWatchEnded(uint64_t wait) {
+  if (wait != wait_) return;
+  {
+    const std::lock_guard lock(mutex_);
+    if (wait != wait_) return;
+    // At the deadline the parts answer too, and they may bring records.
+    if (!parts_.empty() && call_.shared().NowUs() >= deadline_us_) return;
+    ++wait_;
+    waiters_->Cancel();
+  }
+  call_.Continue([work = shared_from_this()] { work->Finish(); });
 }
 
 /// A reader of internal topics alone would ask again at once.
@@ -257,7 +348,7 @@ void FetchWork::Finish() {
   // Some clients take an empty answer before the end for a gap, and skip records.
   if (bytes_ == 0) {
     for (const Part& part : parts_) {
-      if (part.is_downloading) Fail(part, Code::kNotLeaderOrFollower);
+      if (part.is_downloading) Fail(part.place, Code::kNotLeaderOrFollower);
     }
   }
   // What a wait brought was not reserved before, nor a batch that is larger than was asked for.
@@ -265,7 +356,7 @@ void FetchWork::Finish() {
   if (!has_room) response_.throttle_time_ms = kNoRoomPauseMs;
   size_t bytes = 0;
   for (const Part& part : parts_) {
-    FetchResponse::Partition& answer = AnswerOf(part);
+    FetchResponse::Partition& answer = AnswerAt(part.place);
     if (answer.error_code != Code::kNone || !has_room) continue;
     size_t served = 0;
     for (const FetchedBatch& batch : part.batches) {
@@ -289,13 +380,15 @@ void FetchWork::Finish() {
   share_.ShrinkTo(bytes);
   call_.Answer(response_, std::move(share_));
   // Waits that were given up keep this object a little longer: not what it holds.
+  call_.request = {};
+  idle_ = std::vector<Idle>();
   parts_.clear();
   response_ = {};
 }
 
 void FetchWork::NameLeaders() {
   for (const Part& part : parts_) {
-    FetchResponse::Partition& answer = AnswerOf(part);
+    FetchResponse::Partition& answer = AnswerAt(part.place);
     if (answer.error_code != Code::kNotLeaderOrFollower) continue;
     if (nearest_) answer.preferred_read_replica = nearest_->SendOn(part.where);
     const auto hint = HintFor(call_.broker(), call_.connection(), part.where);

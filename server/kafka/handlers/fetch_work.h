@@ -1,11 +1,13 @@
-// FetchWork: one Fetch request under way. First it reads what is there, in the order asked for and
-// as far as the bytes allow. If that is too little it waits at all partitions at once; the first
-// that has more ends the wait at the others. Each round is one hand-over to each shard.
+// FetchWork: one Fetch request under way. First it finds the idle partitions, which are not read.
+// It reads the others in the order asked for, as far as the bytes allow. If that is too little, it
+// waits at those and watches the idle ones, each of which joins the wait when it changes. The first
+// partition that has enough ends the wait. Each round is one hand-over to each shard.
 //
 // The broker's answers come on any thread; a lock orders them.
 #pragma once
 
 #include <atomic>
+#include <compare>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -27,9 +29,21 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void Start();
 
  private:
+  /// Where a partition stands in the request and in the response.
+  struct Place {
+    uint32_t topic = 0;
+    uint32_t partition = 0;
+    friend auto operator<=>(const Place&, const Place&) = default;
+  };
+  /// A partition that is not read, unless it turns out to have something.
+  struct Idle {
+    Place place;
+    ReadPosition position;
+    bool has_part = false;  // it is no longer idle
+  };
+  /// A partition that is read.
   struct Part {
-    size_t topic = 0;  // its place in the response
-    size_t place = 0;
+    Place place;
     TopicPartition where;
     int64_t offset = 0;
     size_t max_bytes = 0;
@@ -41,13 +55,26 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     NearestReplica::Route route = {};
   };
 
-  void Prepare();
-  /// Keeps the part if the broker must be asked about it, and else answers it.
-  void Admit(Part part, const FetchRequest::Partition& asked, const ClusterView& view);
-  FetchResponse::Partition& AnswerOf(const Part& part) {
-    return response_.topics[part.topic].partitions[part.place];
+  /// Returns the bytes that the partitions ask for together.
+  size_t Prepare();
+  /// Answers the partition, or adds it to `idle_` or `parts_`. `topic` is null if it is unknown.
+  void Admit(Place place, const TopicInfo* topic);
+  void OnIdleFound(const IdleEnds& ends);
+  /// Adds a part, unless the reader knows another leader epoch.
+  void AdmitPart(Place place, NearestReplica::Route route);
+  void AddPart(Place place, NearestReplica::Route route);
+  std::vector<ReadPosition> IdlePositions() const;
+
+  const FetchRequest::Partition& AskedAt(Place place) const {
+    return call_.request.topics[place.topic].partitions[place.partition];
   }
-  void Fail(const Part& part, Code code);
+  FetchResponse::Partition& AnswerAt(Place place) {
+    return response_.topics[place.topic].partitions[place.partition];
+  }
+  TopicPartition PartitionAt(Place place) const {
+    return {response_.topics[place.topic].name, AskedAt(place).index};
+  }
+  void Fail(Place place, Code code);
   void Take(Part* part, Result<FetchResult> result);
 
   void ReadMore();
@@ -57,6 +84,9 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
 
   void Wait(int64_t left_us);
   void WaitForNothing(const TopicPartition& internal, int64_t left_us);
+  PartitionFetch WaitOfPart(size_t index, int64_t left_us);
+  void OnIdleChanged(uint64_t wait, size_t index);
+  void OnWatchEnded(uint64_t wait);
   void OnWaited(uint64_t wait, size_t index, Result<FetchResult> result);
 
   void Finish();
@@ -74,6 +104,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
 
   std::mutex mutex_;  // guards the rest
   FetchResponse response_;
+  std::vector<Idle> idle_;
   std::vector<Part> parts_;
   AnswerBudget::Share share_;
   bool urgent_ = false;    // a partition has failed, or is to be read elsewhere
@@ -82,6 +113,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   size_t unanswered_ = 0;  // reads of this round, and one while ReadMore hands them over
   bool first_round_ = true;
   std::atomic<uint64_t> wait_ = 0;  // the number of the wait under way
+  size_t awaited_of_each_ = 0;      // bytes that it asks of each partition, beyond what that has
   std::shared_ptr<CancellationToken> waiters_;
 };
 

@@ -145,16 +145,19 @@ void BrokerInterceptor::Produce(ProduceRequest request, Callback<Result<ProduceR
 
 void BrokerInterceptor::Fetch(FetchRequest request, Callback<Result<FetchResult>> done) {
   ++fetches;
+  if (request.max_wait_us > 5'000'000) ++long_fetches;
   if (IsLeaderless(request.where)) return done(NotLed(request.where));
   if (never_waits) request.max_wait_us = 0;
   std::unique_lock lock(mutex_);
   const auto alter = alter_fetched_;
   lock.unlock();
-  if (!alter) return real_.Fetch(std::move(request), std::move(done));
   real_.Fetch(request,
-              [alter, request, done = std::move(done)](Result<FetchResult> fetched) mutable {
-                if (fetched.ok()) alter(request, *fetched);
-                done(std::move(fetched));
+              [this, alter, request, done = std::move(done)](Result<FetchResult> fetched) mutable {
+                if (alter && fetched.ok()) alter(request, *fetched);
+                if (!holds_fetches_) return done(std::move(fetched));
+                Answer([done = std::move(done), fetched = std::move(fetched)]() mutable {
+                  done(std::move(fetched));
+                });
               });
 }
 

@@ -45,6 +45,8 @@ class BrokerInterceptor final : public Broker {
   void AlterFetched(std::function<void(const FetchRequest&, FetchResult&)> alter);
   /// A fetch is answered at once with what there is, as where a log has no room for more who wait.
   std::atomic<bool> never_waits = false;
+  /// The answers of fetches are kept back until ReleaseAnswers, as by a node that hangs.
+  void HoldFetches() { holds_fetches_ = hold_ = true; }
   /// Called once an offset was looked up, before it is answered, on the interceptor's thread. Set
   /// before the calls.
   std::function<void()> on_listed = [] {};
@@ -72,6 +74,8 @@ class BrokerInterceptor final : public Broker {
   // ---- what happened ----
   std::atomic<int> produces = 0;
   std::atomic<int> fetches = 0;
+  std::atomic<int> long_fetches = 0;  // those of them that may wait for over five seconds
+  std::atomic<int> watches = 0;       // that the shards have been given
   std::atomic<int64_t> produced_bytes = 0;
   /// What would change the cluster, each as a line: "CreateTopic t 1x3".
   std::vector<std::string> admin_calls() const;
@@ -91,6 +95,13 @@ class BrokerInterceptor final : public Broker {
   QueueBroker& queues() override { return real_.queues(); }
   void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) override;
   void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) override;
+  void FindIdle(std::vector<ReadPosition> positions, Callback<IdleEnds> done) override {
+    real_.FindIdle(std::move(positions), std::move(done));
+  }
+  void WatchIdle(IdleWatch watch) override {
+    real_.WatchIdle(std::move(watch));
+    ++watches;
+  }
   void ListOffset(TopicPartition where, int64_t timestamp_ms,
                   Callback<Result<ListedOffset>> done) override;
   void DescribePartition(TopicPartition where, Callback<Result<PartitionView>> done) override {
@@ -157,6 +168,7 @@ class BrokerInterceptor final : public Broker {
   static Error NotLed(const TopicPartition& where);
 
   Broker& real_;
+  std::atomic<bool> holds_fetches_ = false;
   FakeGroups fake_groups_;
   std::atomic<bool> groups_are_faked_ = false;
   std::atomic<bool> hold_ = false;

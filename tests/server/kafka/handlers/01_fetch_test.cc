@@ -29,6 +29,18 @@ class KafkaFetch : public testing::DispatchFixture {
     request.topics[0].partitions[0].index = partition;
     ASSERT_EQ(Produce(request).error_code, Code::kNone);
   }
+  /// Returns once the shards have been given its wait.
+  std::future<Reply> StartPoll(const FetchRequest& request) {
+    const int before = broker_.watches;
+    std::future<Reply> reply = Send(EncodeRequest(request, 11));
+    EXPECT_TRUE(testing::Eventually([&] { return broker_.watches > before; }));
+    return reply;
+  }
+  static std::vector<FetchResponse::Partition> PartitionsOf(std::future<Reply> reply) {
+    return testing::DecodeResponse<FetchRequest>(Join(Get(std::move(reply)).frame), 11)
+        .topics.at(0)
+        .partitions;
+  }
   static std::vector<std::string> Values(const FetchResponse::Partition& partition) {
     std::vector<std::string> values;
     const Bytes all = Bytes::Copy(Join(partition.records->parts));
@@ -110,13 +122,65 @@ TEST_F(KafkaFetch, BytesThatEarlierPartitionsLeaveGoToLaterOnes) {
   EXPECT_THAT(Values(response.topics[0].partitions[2]), ElementsAre("0=c"));
 }
 
-TEST_F(KafkaFetch, APollWaitsForRecordsOfAnyPartition) {
-  auto reply = Send(EncodeRequest(FetchOf({0, 1, 2}, 60'000), 11));
-  EXPECT_EQ(reply.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
+TEST_F(KafkaFetch, APollWakesForARecordAndReadsNoIdlePartition) {
+  Append(2, {"old", "read"});
+  cluster_.DeleteRecords({"t", 2}, 1);
+  FetchRequest request = FetchOf({0, 1, 2}, 60'000);
+  request.topics[0].partitions[2].fetch_offset = 2;
+  request.topics[0].partitions[2].current_leader_epoch = cluster_.AwaitLeader({"t", 2}).epoch;
+  for (int64_t offset = 0; offset < 3; ++offset) {
+    request.topics[0].partitions[1].fetch_offset = offset;
+    auto reply = StartPoll(request);
+    Append(1, {"a"});
+    const auto partitions = PartitionsOf(std::move(reply));
+    EXPECT_THAT(Values(partitions[1]), ElementsAre(std::to_string(offset) + "=a"));
+    EXPECT_EQ(partitions[2].log_start_offset, 1);
+    EXPECT_EQ(partitions[2].last_stable_offset, 2);
+    EXPECT_EQ(partitions[2].high_watermark, 2);
+  }
+  EXPECT_EQ(broker_.fetches, 3);
+}
+
+TEST_F(KafkaFetch, APollWakesInARequestThatTakesSeveralTasksOfAShard) {
+  std::vector<int32_t> partitions(5'000, 0);
+  partitions.push_back(1);
+  auto reply = StartPoll(FetchOf(partitions, 60'000));
   Append(1, {"a"});
-  const auto response =
-      testing::DecodeResponse<FetchRequest>(Join(Get(std::move(reply)).frame), 11);
-  EXPECT_THAT(Values(response.topics[0].partitions[1]), ElementsAre("0=a"));
+  EXPECT_THAT(Values(PartitionsOf(std::move(reply)).back()), ElementsAre("0=a"));
+}
+
+TEST_F(KafkaFetch, APollWakesWhenItsRecordsAreTrimmed) {
+  FetchRequest request = FetchOf({0, 1}, 60'000);
+  request.min_bytes = 10'000;
+  auto reply = StartPoll(request);
+  Append(1, {"too little"});
+  cluster_.DeleteRecords({"t", 1}, 1);
+  EXPECT_EQ(PartitionsOf(std::move(reply))[1].error_code, Code::kOffsetOutOfRange);
+}
+
+TEST_F(KafkaFetch, APollWakesWhenItsTopicIsDeleted) {
+  auto reply = StartPoll(FetchOf({0}, 60'000));
+  cluster_.DeleteTopic("t");
+  EXPECT_THAT(PartitionsOf(std::move(reply))[0].error_code,
+              ::testing::AnyOf(Code::kUnknownTopicOrPartition, Code::kNotLeaderOrFollower));
+}
+
+TEST_F(KafkaFetch, RecordsBelowMinBytesDoNotBeginTheWaitAgain) {
+  FetchRequest request = FetchOf({0, 1, 2}, 60'000);
+  request.min_bytes = 3'000;
+  auto reply = StartPoll(request);
+  Append(0, {"a"});
+  Append(1, {"b"});
+  Append(2, {std::string(3'000, 'x')});
+  EXPECT_EQ(Values(PartitionsOf(std::move(reply))[2]).size(), 1U);
+  EXPECT_EQ(broker_.watches, 1);
+}
+
+TEST_F(KafkaFetch, ThePollOfAClosedConnectionEndsWhenAnotherComes) {
+  auto left = StartPoll(FetchOf({0}, 60'000));
+  std::exchange(gone_, std::make_shared<CancellationToken>())->Cancel();
+  const auto next = StartPoll(FetchOf({0}, 60'000));
+  EXPECT_THAT(Values(PartitionsOf(std::move(left))[0]), IsEmpty());
 }
 
 TEST_F(KafkaFetch, APollWaitsUntilMinBytesAreThereInAllPartitionsTogether) {
@@ -161,8 +225,7 @@ TEST_F(KafkaFetch, APartitionInTroubleIsAnsweredAtOnce) {
 TEST_F(KafkaFetch, ALeaderThatChangesEndsThePoll) {
   const std::vector<NodeId> all = {NodeId(1), NodeId(2), NodeId(3)};
   cluster_.CreateTopic("u", {all, all});
-  auto reply = Send(EncodeRequest(FetchOf({0, 1}, 60'000, "u"), 11));
-  EXPECT_EQ(reply.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
+  auto reply = StartPoll(FetchOf({0, 1}, 60'000, "u"));
   cluster_.MoveLeadership({"u", 0}, NodeId(2));
   const auto response =
       testing::DecodeResponse<FetchRequest>(Join(Get(std::move(reply)).frame), 11);

@@ -227,15 +227,27 @@ TEST_F(KafkaTransactions, AnOpenOneHoldsBackReadersOfCommittedRecordsOnly) {
     EXPECT_EQ(OffsetAt(kLatestOffset, isolation), isolation == kReadCommitted ? 1 : 2);
   }
 
-  const int asked = broker_.fetches;
-  auto waiting = Send(EncodeRequest(FetchOf(kReadCommitted, 1, 15'000), 12));
-  ASSERT_TRUE(Eventually([&] { return broker_.fetches == asked + 2; })) << "a read, then a wait";
+  const int asked = broker_.watches;
+  auto waiting = Send(EncodeRequest(FetchOf(kReadCommitted, 1, 60'000), 12));
+  ASSERT_TRUE(Eventually([&] { return broker_.watches > asked; }));
   ASSERT_EQ(End("a", a, false).error_code, Code::kNone);
   const auto response = DecodeResponse<FetchRequest>(Join(Get(std::move(waiting)).frame), 12);
   const FetchResponse::Partition& woken = response.topics.at(0).partitions.at(0);
   EXPECT_EQ(BatchesOf(woken), 2U);
   EXPECT_EQ(woken.last_stable_offset, 3);
   EXPECT_THAT(AbortedOf(woken), ElementsAre(AbortedRecords{a.producer_id, 1}));
+}
+
+TEST_F(KafkaTransactions, APollOfCommittedRecordsSleepsThroughAWriteAndWakesForItsCommit) {
+  const ProducerIdentity a = Init("a");
+  auto waiting = Send(EncodeRequest(FetchOf(kReadCommitted, 0, 60'000), 12));
+  ASSERT_TRUE(Eventually([&] { return broker_.watches > 0; }));
+  ASSERT_EQ(Write("a", a), Code::kNone);
+  ASSERT_EQ(End("a", a, true).error_code, Code::kNone);
+  const auto response = DecodeResponse<FetchRequest>(Join(Get(std::move(waiting)).frame), 12);
+  const FetchResponse::Partition& woken = response.topics.at(0).partitions.at(0);
+  EXPECT_EQ(BatchesOf(woken), 2U);
+  EXPECT_EQ(woken.last_stable_offset, 2);
 }
 
 TEST_F(KafkaTransactions, AResponseThatIsCutNamesTheAbortsOfItsBatchesOnly) {
