@@ -153,7 +153,7 @@ void Session::Sweep(int64_t now_us) {
     return Refuse(
         "replies waited behind a member that joins, and there was no buffer space for others");
   }
-  if (HasEnough() || MutedUs() > 0) {
+  if (HasEnough() || MutedUs() > 0 || (HasFrame() && !waiting_for_room_)) {
     frame_since_us_ = still_since_us_ = now_us;  // nothing of it is read: it is not to blame
     return;
   }
