@@ -15,7 +15,8 @@ jangada_library(jangada_client
   SOURCES client.cc options.cc
     consumer/consumer.cc consumer/consumer_impl.cc consumer/decode_piece.cc consumer/first_topics.cc
     consumer/group_consumer.cc
-    consumer/group_consumer_impl.cc consumer/group_news.cc consumer/held_partitions.cc consumer/read_ahead.cc
+    consumer/group_consumer_impl.cc consumer/group_news.cc consumer/held_partitions.cc consumer/poller.cc
+    consumer/read_ahead.cc
     producer/batch_fit.cc producer/failure_reporter.cc producer/identity_source.cc producer/intake.cc producer/node_streams.cc
     producer/partition_queue.cc producer/partitioner.cc producer/producer.cc producer/producer_impl.cc
     queues/delivery_ledger.cc queues/queue_worker.cc queues/worker_session.cc

@@ -160,7 +160,7 @@ size_t Consumer::Impl::BeginGeneration(Partition* partition) {
   core_.loop.Cancel(partition->timer);
   partition->timer = 0;
   partition->backoff.Reset();
-  partition->asking = false;
+  partition->asking = partition->is_caught_up = false;
   partition->end.reset();
   partition->since_us = core_.loop.NowUs();
   partition->generation = ++last_generation_;
@@ -280,15 +280,15 @@ void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
                          .isolation = options_.isolation,
                          .topic_id = partition->topic_id,
                          .cluster_id = partition->cluster_id};
-  core_.wire.Fetch(leader, query, options_.max_wait_ms + options_.try_timeout_ms,
-                   [self = weak_from_this(), where, generation = partition->generation,
-                    leader](Reply<Fetched> reply) {
-                     const auto impl = self.lock();
-                     Partition* asked = impl == nullptr ? nullptr : impl->Find(where, generation);
-                     if (asked != nullptr) {
-                       impl->OnFetched(where, asked, leader, std::move(reply));
-                     }
-                   });
+  poller_->Fetch(leader, query, std::exchange(partition->is_caught_up, false),
+                 [self = weak_from_this(), where, generation = partition->generation,
+                  leader](Reply<Fetched> reply) {
+                   const auto impl = self.lock();
+                   Partition* asked = impl == nullptr ? nullptr : impl->Find(where, generation);
+                   if (asked != nullptr) {
+                     impl->OnFetched(where, asked, leader, std::move(reply));
+                   }
+                 });
 }
 
 void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition,
@@ -302,6 +302,7 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
   if (partition->cluster_id.empty()) partition->cluster_id = fetched.cluster_id;
   const auto end = EndOf(where, fetched, partition->next_offset);
   if (!end.ok()) return Fail(where, end.error());
+  partition->is_caught_up = *end == partition->next_offset || *end >= fetched.high_watermark;
   if (*end > partition->next_offset) {
     const size_t bytes = std::max(kLeastPieceBytes, BytesOf(fetched.batches));
     partition->buffered_bytes += bytes;

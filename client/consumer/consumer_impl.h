@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "client/consumer/poller.h"
 #include "client/consumer/read_ahead.h"
 #include "client/core.h"
 #include "jangada/consumer.h"
@@ -49,8 +50,9 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
     int64_t since_us = 0;        // when that began
     size_t buffered_bytes = 0;   // fetched, not polled
     bool paused = false;
-    bool asking = false;   // a fetch or a question is under way
-    int64_t asked_us = 0;  // when the last fetch began
+    bool is_caught_up = false;  // the last fetch was answered, and reached the end
+    bool asking = false;        // a fetch or a question is under way
+    int64_t asked_us = 0;       // when the last fetch began
     Executor::TimerId timer = 0;
     Backoff backoff;
     std::string topic_id;               // empty: not known yet
@@ -96,6 +98,8 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
   ReadAhead ahead_;
 
   // The loop's.
+  const std::shared_ptr<Poller> poller_ =
+      std::make_shared<Poller>(core_.wire, options_.try_timeout_ms);
   std::map<TopicPartition, Partition> partitions_;
   std::map<std::string, Topic> topics_;
   size_t buffered_bytes_ = 0;  // of all partitions

@@ -92,8 +92,11 @@ inline constexpr int64_t kDefaultCallUs = 10'000'000;
 inline constexpr int64_t kMaxCallUs = 120'000'000;
 inline constexpr int64_t kMaxFetchWaitUs = 60'000'000;
 inline constexpr int64_t kDefaultDescribeWaitUs = 2'000'000;
-/// A Consume call asks each partition anew after this long without records.
+/// A Consume call asks each partition anew after this long without records, and checks the caller's
+/// rights. Beyond its first few partitions it waits longer, so that idle ones cost little.
 inline constexpr int64_t kConsumePollUs = 1'000'000;
+inline constexpr size_t kConsumeShortPolls = 8;
+inline constexpr int64_t kConsumeLongPollUs = 30'000'000;
 
 /// A topic that this node does not know may have been created elsewhere a moment ago: it is looked
 /// for this long before UNKNOWN_TOPIC is answered.

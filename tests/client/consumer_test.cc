@@ -40,6 +40,26 @@ TEST_F(ClientTest, AConsumerGoesOnAcrossLeadersWithoutLossOrRepeat) {
   ASSERT_TRUE(producer.Flush(kCallTimeoutMs));
 }
 
+TEST_F(ClientTest, MostIdlePartitionsWaitLongAndStillLeaveALeaderThatHangs) {
+  constexpr int kPartitions = 20;
+  CreateTopic("t", kPartitions, NodeId(1));
+  Consumer consumer(*client_, {.max_wait_ms = 50});
+  for (int32_t partition = 0; partition < kPartitions; ++partition)
+    consumer.Assign({"t", partition}, 0);
+  ASSERT_TRUE(Eventually([&] { return Node(1).broker.long_fetches >= kPartitions / 2; }));
+  Node(1).broker.HoldFetches();
+  for (int32_t partition = 0; partition < kPartitions; ++partition) {
+    SetLeader(At("t", partition), NodeId(2));
+    Produce(Node(2), One("t", partition, "a"));
+  }
+  for (size_t records = 0; records < kPartitions;) {
+    const auto polled = consumer.Poll(kCallTimeoutMs);
+    ASSERT_TRUE(polled.ok()) << polled.error();
+    ASSERT_FALSE(polled->records.empty()) << consumer.trouble();
+    records += polled->records.size();
+  }
+}
+
 TEST_F(ClientTest, AConsumerThatReachesNobodySaysSo) {
   const auto lost = *Client::Make({.bootstrap = {"127.0.0.1:1"}});
   Consumer of_topic(*lost, {});

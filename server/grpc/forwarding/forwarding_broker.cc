@@ -177,12 +177,12 @@ void ForwardingBroker::Fetch(FetchRequest request, v1::Isolation isolation, cons
                   request = std::move(request)](Callback<Result<FetchResult>> attempted) {
     FetchRequest fetch = request;
     fetch.max_wait_us = std::clamp<int64_t>(scope.MicrosLeft(), 0, request.max_wait_us);
-    const auto leader = RemoteLeader(fetch.where, scope);
-    if (leader == nullptr) {
+    const std::optional<NodeId> leader = NodeFor(fetch.where, scope);
+    const auto peer = Remote(leader, scope);
+    if (!leader || peer == nullptr) {
       return FetchLocally(std::move(fetch), isolation, scope, std::move(attempted));
     }
-    remote::Fetch(leader, fetch, isolation, OneAttempt(scope, fetch.max_wait_us),
-                  std::move(attempted));
+    polls_->Fetch(*leader, peer, fetch, isolation, scope, std::move(attempted));
   };
   RetryRead(scope, std::move(attempt), std::move(done));
 }

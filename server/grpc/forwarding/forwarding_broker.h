@@ -15,6 +15,7 @@
 #include "server/broker/broker.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/forwarding/forward.h"
+#include "server/grpc/forwarding/forwarded_polls.h"
 #include "server/grpc/forwarding/peers.h"
 #include "server/grpc/forwarding/retry.h"
 
@@ -110,6 +111,7 @@ class ForwardingBroker {
 
   Broker& broker_;
   Peers peers_;
+  const std::shared_ptr<ForwardedPolls> polls_ = std::make_shared<ForwardedPolls>(broker_);
   std::atomic<uint64_t> forwarded_ = 0;
 };
 

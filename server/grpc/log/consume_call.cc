@@ -144,6 +144,7 @@ void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
     return EndWork();
   }
   cursors_ = std::move(*cursors);
+  ChoosePolls(&cursors_);
   pause_ = pacer_.PauseFor(pacer_.DebtUs());
   for (Cursor& cursor : cursors_) cursor.share = NewShare();
   fetch_bytes_ = std::min(std::max(kMaxConsumeBytesAhead / cursors_.size(), kMinFetchBytes),
@@ -222,7 +223,7 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
                              .offset = cursor->next_offset,
                              .max_bytes = pacer_.LimitFetch(max_bytes),
                              .min_bytes = 1,
-                             .max_wait_us = kConsumePollUs,
+                             .max_wait_us = cursor->poll_us,
                              .topic_id = cursor->topic_id,
                              .downloads = pacer_.GateOfDownloads()};
   shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -123,6 +124,15 @@ Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
     }
   }
   return cursors;
+}
+
+void ChoosePolls(std::deque<Cursor>* cursors) {
+  std::map<std::string, size_t> endless_by_topic;
+  for (Cursor& cursor : *cursors) {
+    const bool is_endless = !cursor.end_offset && !cursor.find_end;
+    const bool is_long = is_endless && ++endless_by_topic[cursor.where.topic] > kConsumeShortPolls;
+    cursor.poll_us = is_long ? kConsumeLongPollUs : kConsumePollUs;
+  }
 }
 
 }  // namespace jangada::server::grpc_api

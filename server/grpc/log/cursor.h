@@ -22,6 +22,7 @@ struct Cursor {
   int64_t next_offset = 0;            // the next record to write
   std::optional<int64_t> end_offset;  // it ends before this
   bool find_end = false;              // end_offset is still to be lowered to the present end
+  int64_t poll_us = 0;                // how long a fetch waits for records
 
   std::deque<FetchedBatch> fetched;
   AnswerBudget::Share share;  // for `fetched`, or for what is being fetched
@@ -48,5 +49,9 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest
 /// for too many or for one named twice.
 Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
                                        const ClusterMetadata& metadata);
+
+/// Sets `poll_us`. A call checks its caller's rights after each fetch, so each topic keeps short
+/// polls for as long as it is read. All other polls are long.
+void ChoosePolls(std::deque<Cursor>* cursors);
 
 }  // namespace jangada::server::grpc_api

@@ -257,6 +257,23 @@ TEST_F(ForwardingBrokerTest, LeaderThatAnswersNothingIsLookedForAnewWhenThatIsSa
   EXPECT_EQ(next.broker.produces.load(), 1);
 }
 
+TEST_F(ForwardingBrokerTest, ALongPollLeavesALeaderThatHangs) {
+  leader_.broker.HoldFetches();
+  std::jthread election([&] {
+    EXPECT_TRUE(Eventually([&] { return leader_.broker.fetches.load() >= 1; }));
+    SetLeader(where_, NodeId(3));
+    Produce(Node(3), One("t", 0, "a"));
+  });
+  v1::FetchRequest fetch;
+  fetch.set_topic("t");
+  fetch.set_min_bytes(1);
+  fetch.set_max_wait_ms(kMaxFetchWaitUs / 1000);
+  v1::FetchResponse fetched;
+  const grpc::Status status = here_.log->Fetch(Context(kTestDeadline / 2).get(), fetch, &fetched);
+  EXPECT_TRUE(status.ok()) << status.error_message();
+  EXPECT_EQ(fetched.high_watermark(), 1);
+}
+
 TEST_F(ForwardingBrokerTest, ClientThatGoesTakesItsForwardedCallWithIt) {
   constexpr milliseconds kLongestPoll{kMaxFetchWaitUs / 1000};
   const auto poll_ends = steady_clock::now() + kLongestPoll;

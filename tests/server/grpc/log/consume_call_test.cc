@@ -92,6 +92,18 @@ TEST_F(ConsumeTest, RecordsThatComeLaterAreFollowed) {
   EXPECT_EQ(stream.Take(2)[1], (std::vector<std::string>{"0", "1"}));
 }
 
+TEST_F(ConsumeTest, MostIdlePartitionsOfAWideCallWaitLongAndWakeForARecord) {
+  constexpr int kLongPolls = 4;
+  constexpr int kPartitions = kConsumeShortPolls + kLongPolls;
+  CreateTopic("wide", kPartitions, NodeId(1));
+  v1::ConsumeRequest request = Everything(false);
+  request.mutable_partitions(0)->set_topic("wide");
+  Stream stream(node_, request);
+  ASSERT_TRUE(Eventually([&] { return node_.broker.long_fetches >= kLongPolls; }));
+  Produce(node_, One("wide", kPartitions - 1, "new"));
+  EXPECT_EQ(stream.Take(1)[kPartitions - 1], std::vector<std::string>{"new"});
+}
+
 TEST_F(ConsumeTest, LatestSkipsWhatIsThere) {
   Fill(0, 4);
   v1::ConsumeRequest request = Everything(false);
