@@ -151,7 +151,7 @@ class Comparison:
             chosen = [title for title in steps if not self.options.loads or self.options.loads.search(title)]
             if steps and not chosen:
                 self.problems.append(f"FAILED: --loads matches none of: {'; '.join(steps)}"
-                                     + ("" if jars else " (Java's producer needs Kafka)"))
+                                     + ("" if jars else " (Java's clients need Kafka)"))
             for title in chosen:
                 self.in_turns(title, {name: load() for name, load in steps[title].items()})
 

@@ -9,17 +9,21 @@ import mmap
 import os
 import re
 import statistics
+import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from tests.bench.comparison_loads import GIGA, PARTITIONS, RECORD_BYTES, Loads
-from tests.bench.rival_kafka import Jangada, Kafka, run_tool
+from tests.bench.comparison_loads import GIGA, LOAD_SECONDS, PARTITIONS, RECORD_BYTES, Loads
+from tests.bench.rival_kafka import Jangada, Kafka, java, run_tool
 from tests.fixture import harness
+from tests.fixture.local_cluster import ENDS_WITH_US, wait_until
 
 REPLICAS = 3
 SLOW_PRODUCERS = 40
 READERS = 4
+TRICKLE_RECORDS_A_SECOND = 100
 LAG_SECONDS = 10
 LAGGED_RECORDS_A_SECOND = 50_000
 TOUCHED_SHARE = 1.5  # of a round's space: the clients take memory too, and the host takes some back meanwhile
@@ -124,6 +128,48 @@ class EverydayLoads(Loads):
         with self.topic(f"through-{rate}") as topic:
             yield from self.measure(f"through-{rate}", load)
 
+    def kcat_consumer(self, topic: str) -> list[str]:
+        words = self.system.conditions.kafka_load_options(self.system.certificates)
+        return [*ENDS_WITH_US, "kcat", "-C", "-q", "-u", "-b", self.system.bootstrap(), "-t", topic, "-f", "\n",
+                *(f"-X{key}={value}" for key, value in zip(words[1::3], words[2::3], strict=True))]
+
+    def java_consumer(self, topic: str) -> list[str]:
+        return [*java(self.options.jars, ()), "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server",
+                self.system.bootstrap(), "--topic", topic, "--from-beginning", "--formatter-property",
+                "print.value=false", "--formatter-property", "print.offset=true",
+                *map(str, self.system.conditions.java_options(self.system.certificates))]
+
+    def grpc_trickle(self, partitions: int) -> Rounds:
+        """The command line reads through our C++ library. It has no certificate here."""
+        if isinstance(self.system, Jangada) and not self.system.conditions.tls:
+            cluster = self.system.cluster
+            yield from self.trickle(f"grpc-trickle-{partitions}", partitions, lambda topic: [
+                *ENDS_WITH_US, str(cluster.programs / "jangada"), "consume", topic, "--from", "beginning", "--follow",
+                "-o", "json", "--bootstrap", cluster.addresses("grpc")])
+
+    def trickle(self, figure: str, partitions: int, consumer: Callable[[str], list[str]]) -> Rounds:
+        """A few records go to all partitions in turn. One consumer runs through all rounds, and prints a line for each
+        record."""
+        sent = 0
+
+        def load(records: int = int(TRICKLE_RECORDS_A_SECOND * self.options.seconds),
+                 rate: int = TRICKLE_RECORDS_A_SECOND) -> dict[str, float]:
+            nonlocal sent
+            self.run("produce", topic, "--records", records, "--rate", rate, "--record-bytes", 200, "--linger-ms", 0,
+                     "--round-robin", partitions)
+            sent += records
+            wait_until(lambda: os.pread(printed.fileno(), 1 << 24, 0).count(b"\n") >= sent, LOAD_SECONDS,
+                       "the consumer to print every record")
+            return {"units": records / 1e6}
+
+        with (self.topic(figure, partitions) as topic, tempfile.TemporaryFile() as printed,
+              subprocess.Popen(consumer(topic), stdout=printed, stderr=subprocess.DEVNULL) as process):
+            try:
+                load(partitions, rate=0)  # once it has printed these, the consumer reads every partition
+                yield from self.measure(figure, load)
+            finally:
+                process.kill()
+
     def slow_producers(self) -> Rounds:
         def load() -> dict[str, float]:
             reports = self.together(SLOW_PRODUCERS, "produce", topic, "--seconds", self.options.seconds, "--rate", 50,
@@ -199,8 +245,15 @@ class EverydayLoads(Loads):
             "a lagging reader": self.lagging_reader,
             "gRPC, single records": lambda: self.over_grpc(1, 200, 1),
             "gRPC, 16 records a batch": lambda: self.over_grpc(16, 1000, 1),
+            "a consumer of 6 partitions": lambda: self.trickle("trickle-6", PARTITIONS, self.kcat_consumer),
+            "a consumer of 1,000 partitions": lambda: self.trickle("trickle-1000", 1000, self.kcat_consumer),
+            "gRPC, a consumer of 6 partitions": lambda: self.grpc_trickle(PARTITIONS),
+            "gRPC, a consumer of 1,000 partitions": lambda: self.grpc_trickle(1000),
             "1,000 partitions": lambda: self.at_full_speed("many", RECORD_BYTES, ("--keys", 100_000), 1000)}
-        return {"Java's producer": self.java, **steps} if self.options.jars else steps
+        if not self.options.jars:
+            return steps
+        return {"Java's producer": self.java, **steps,
+                "Java's consumer of 2,000 partitions": lambda: self.trickle("trickle-2000", 2000, self.java_consumer)}
 
 
 class SyncingLoads(EverydayLoads):
@@ -213,4 +266,4 @@ class SyncingLoads(EverydayLoads):
         return range(self.options.rounds)
 
     def steps(self) -> dict[str, Callable[[], Rounds]]:
-        return {title: load for title, load in super().steps().items() if "reader" not in title}
+        return {title: load for title, load in super().steps().items() if not re.search("reader|consumer of", title)}
