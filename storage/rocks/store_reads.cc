@@ -127,6 +127,15 @@ StoreReads::Entries StoreReads::ReadOffsetNow(Attempt& attempt, int64_t offset,
                                               ReadLimits limits) const {
   const auto view = context_.views.Find(attempt.group);
   if (!view || offset >= view->end_offset) return std::vector<raft::Entry>();
+  // A read that goes on where another ended needs no search, unless the log has changed since.
+  const auto expected = read_ahead_.by_offset.Find(attempt.group, static_cast<uint64_t>(offset));
+  if (expected && !attempt.from_device) {
+    ReadLimits from_there = limits;
+    from_there.range.first = *expected;
+    from_there.first_offset = offset;
+    TRY_ASSIGN(ReadEntries found, cached_.Read(attempt.group, *view, from_there));
+    if (!found.entries.empty()) return std::move(found.entries);
+  }
   TRY_ASSIGN(const raft::Index start, cached_.StartForOffset(attempt.group, *view, offset));
   std::optional<EntryRow> holder;
   const auto is_before = [&](raft::IndexRange indices, std::optional<EntryRow> row) {

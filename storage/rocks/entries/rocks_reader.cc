@@ -91,6 +91,8 @@ Result<ReadEntries> RocksReader::Read(GroupId group, const GroupView& view,
   bool in_segments = false;
   const auto suspect = VisitRows(group, view, limits.range, [&](EntryRow row) {
     if (limits.records_only && row.entry.type != raft::EntryType::kRecords) return true;
+    if (rows.empty() && limits.first_offset && row.first_offset != limits.first_offset)
+      return false;
     bytes += row.size();
     if (!rows.empty() && bytes > limits.max_bytes) return false;
     in_segments |= !row.extents.empty();
@@ -98,7 +100,11 @@ Result<ReadEntries> RocksReader::Read(GroupId group, const GroupView& view,
     return bytes < limits.max_bytes;
   });
   if (!suspect.ok() && rows.empty()) return suspect.error();
-  if (in_segments && read_ahead_ != nullptr) Prefetch(group, view, rows);
+  if (read_ahead_ != nullptr && !rows.empty()) {
+    if (in_segments) Prefetch(group, view, rows);
+    read_ahead_->by_offset.Set(group, static_cast<uint64_t>(rows.back().end_offset()),
+                               rows.back().entry.index + 1);
+  }
   TRY_ASSIGN(const size_t sound, ReadPayloads(*db_.segments, rows, source_));
   ReadEntries found;
   if (sound < rows.size()) {
@@ -136,8 +142,6 @@ void RocksReader::Prefetch(GroupId group, const GroupView& view,
     prefetched = ahead.last;
   }
   read_ahead_->prefetched.Set(group, last.index + 1, prefetched);
-  read_ahead_->by_offset.Set(group, static_cast<uint64_t>(last.base_offset + last.record_count),
-                             last.index + 1);
 }
 
 std::vector<EntryRow> RocksReader::RowsAhead(GroupId group, const GroupView& view,
@@ -151,19 +155,6 @@ std::vector<EntryRow> RocksReader::RowsAhead(GroupId group, const GroupView& vie
     return bytes < kMaxPrefetchBytes;
   });
   return rows;
-}
-
-std::optional<raft::Index> RocksReader::ExpectedStart(GroupId group, const GroupView& view,
-                                                      int64_t offset) const {
-  if (read_ahead_ == nullptr) return std::nullopt;
-  const auto hint = read_ahead_->by_offset.Find(group, static_cast<uint64_t>(offset));
-  if (!hint) return std::nullopt;
-  bool holds = false;  // the log may have been cut since
-  (void)VisitRows(group, view, {*hint, *hint}, [&](const EntryRow& row) {
-    holds = row.first_offset == offset;
-    return false;
-  });
-  return holds ? hint : std::nullopt;
 }
 
 Result<RocksReader::Border> RocksReader::Find(
@@ -243,7 +234,6 @@ Result<std::optional<Stretch>> RocksReader::FirstStretch(GroupId group) const {
 
 Result<raft::Index> RocksReader::StartForOffset(GroupId group, const GroupView& view,
                                                 int64_t offset) const {
-  if (const auto expected = ExpectedStart(group, view, offset)) return *expected;
   TRY_ASSIGN(const Border border,
              Find(group, [offset](const Stretch& stretch) { return stretch.end_offset > offset; }));
   return std::max(view.first, border.after ? border.after->first : view.open.first);

@@ -18,6 +18,8 @@ struct ReadLimits {
   raft::IndexRange range;
   size_t max_bytes = 0;
   bool records_only = false;
+  /// If it is given, nothing is read unless the first entry begins at this offset.
+  std::optional<int64_t> first_offset = {};
 };
 
 struct ReadEntries {
@@ -86,9 +88,6 @@ class RocksReader {
   /// Those with payloads in segments, up to the bytes of one prefetch.
   std::vector<EntryRow> RowsAhead(GroupId group, const GroupView& view,
                                   raft::IndexRange range) const;
-  /// The entry that begins at `offset`, if an earlier read ended there.
-  std::optional<raft::Index> ExpectedStart(GroupId group, const GroupView& view,
-                                           int64_t offset) const;
 
   const RocksDb& db_;
   ReadAhead* const read_ahead_;

@@ -42,5 +42,17 @@ TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
   EXPECT_GT(asked_to, 30 * kReadEntryBytes);
 }
 
+TEST(ReadAheadTest, AReadThatGoesOnFindsItsOffsetInALogThatWasReplacedMeanwhile) {
+  const TempFolder folder;
+  RunningStore running(SmallOptions(folder.path()));
+  ASSERT_TRUE(running.call().Append(kReadGroup, MakeEntries(1, 10, 1, 0, 1, kReadEntryBytes)).ok());
+  ASSERT_EQ(running.call().ReadOffset(kReadGroup, 0, 4).value().size(), 4U);
+  EXPECT_EQ(running.call().ReadOffset(kReadGroup, 4, 10).value().at(0).index, 5U);
+
+  const std::vector<raft::Entry> of_two_records = MakeEntries(2, 10, 2, 1, 2, kReadEntryBytes);
+  ASSERT_TRUE(running.call().Append(kReadGroup, of_two_records).ok());
+  EXPECT_EQ(running.call().ReadOffset(kReadGroup, 4, 10).value().at(0).base_offset, 3);
+}
+
 }  // namespace
 }  // namespace jangada::storage
