@@ -88,6 +88,23 @@ void InstantBroker::Fetch(server::FetchRequest request,
   done(std::move(result));
 }
 
+void InstantBroker::FindIdle(std::vector<server::ReadPosition> positions,
+                             Callback<server::IdleEnds> done) {
+  server::IdleEnds ends(positions.size());
+  for (size_t i = 0; i < positions.size(); ++i) {
+    if (!fail_ && positions[i].offset == kEnd) {
+      ends[i] = server::LogEnds{.last_stable_offset = kEnd, .high_watermark = kEnd};
+    }
+  }
+  done(std::move(ends));
+}
+
+void InstantBroker::WatchIdle(server::IdleWatch watch) {
+  if (watch.positions.empty()) return;
+  if (watch.positions.front().read_committed) watch.on_changed(0);
+  watch.on_ended();
+}
+
 void InstantBroker::ListOffset(TopicPartition where, int64_t timestamp_ms,
                                Callback<Result<server::ListedOffset>> done) {
   if (auto error = Refuse(where)) return done(*error);

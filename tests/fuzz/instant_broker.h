@@ -40,6 +40,10 @@ class InstantBroker final : public server::Broker {
   void Produce(server::ProduceRequest request,
                Callback<Result<server::ProduceResult>> done) override;
   void Fetch(server::FetchRequest request, Callback<Result<server::FetchResult>> done) override;
+  void FindIdle(std::vector<server::ReadPosition> positions,
+                Callback<server::IdleEnds> done) override;
+  /// The first partition changes, if it is read as committed. Then the time is up.
+  void WatchIdle(server::IdleWatch watch) override;
   void ListOffset(server::TopicPartition where, int64_t timestamp_ms,
                   Callback<Result<server::ListedOffset>> done) override;
   void DescribePartition(server::TopicPartition where,
