@@ -142,7 +142,7 @@ Status Consumer::Impl::Pause(const TopicPartition& where, bool pause) {
   if (partition.paused == pause) return {};
   partition.paused = pause;
   if (pause) {
-    const size_t bytes = BeginGeneration(&partition);
+    const size_t bytes = BeginGeneration(where, &partition);
     partition.next_offset = ahead_.GiveBack(where).value_or(partition.next_offset);
     Free(bytes);
   }
@@ -156,7 +156,8 @@ Consumer::Impl::Partition* Consumer::Impl::Find(const TopicPartition& where, uin
   return &it->second;
 }
 
-size_t Consumer::Impl::BeginGeneration(Partition* partition) {
+size_t Consumer::Impl::BeginGeneration(const TopicPartition& where, Partition* partition) {
+  poller_->Cancel(where);
   core_.loop.Cancel(partition->timer);
   partition->timer = 0;
   partition->backoff.Reset();
@@ -168,7 +169,7 @@ size_t Consumer::Impl::BeginGeneration(Partition* partition) {
 }
 
 void Consumer::Impl::Renew(const TopicPartition& where, Partition* partition) {
-  const size_t bytes = BeginGeneration(partition);
+  const size_t bytes = BeginGeneration(where, partition);
   ahead_.Assign(
       where, partition->generation,
       partition->start.has_value() ? std::nullopt : std::optional(partition->next_offset));
@@ -177,6 +178,7 @@ void Consumer::Impl::Renew(const TopicPartition& where, Partition* partition) {
 
 void Consumer::Impl::Drop(const TopicPartition& where) {
   const auto it = partitions_.find(where);
+  poller_->Cancel(where);
   core_.loop.Cancel(it->second.timer);
   const size_t bytes = it->second.buffered_bytes;
   partitions_.erase(it);

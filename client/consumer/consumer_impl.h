@@ -67,7 +67,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
   Partition* Find(const TopicPartition& where, uint64_t generation);
   /// Begins a new generation: what was read ahead, and what is under way, counts no more.
   /// The same; answers the bytes that were read ahead.
-  size_t BeginGeneration(Partition* partition);
+  size_t BeginGeneration(const TopicPartition& where, Partition* partition);
   void Renew(const TopicPartition& where, Partition* partition);
   void Drop(const TopicPartition& where);
   /// Whatever the partition needs next, if anything.

@@ -246,6 +246,11 @@ void Channels::Send(const CallTarget& target, const Message& request, Message* r
   if (target.method.empty()) call->target.method = MethodTaking(request, *response);
   if (!target.may_forward) ForbidForwarding(&call->context);
   SetDeadline(&call->context, target.timeout_ms);
+  if (target.cancellation != nullptr) {
+    target.cancellation->OnCancel([weak = std::weak_ptr(owner)] {
+      if (const auto cancelled = weak.lock()) cancelled->context.TryCancel();
+    });
+  }
 
   const auto finish = [this, call](const std::optional<Failure>& failure) {
     const bool is_accepted = call->token.is_of_provider() && WasAdmitted(failure);

@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "base/cancellation_token.h"
 #include "base/thread_executor.h"
 #include "client/rpc/calls.h"
 #include "client/rpc/tls_settings.h"
@@ -35,6 +36,7 @@ struct CallTarget {
   bool may_forward = true;  // false: a node that does not lead answers kNotLeader
   bool anonymous = false;   // true: without the client id and the token
   std::string method = {};  // empty: the RPC that takes the request, by Protobuf's descriptors
+  std::shared_ptr<CancellationToken> cancellation = {};  // if it is given, it ends this one call
 };
 
 class Channels {

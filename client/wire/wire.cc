@@ -31,8 +31,10 @@ void Wire::Fetch(const std::string& node, const FetchQuery& query, int64_t timeo
   request.set_max_wait_ms(static_cast<int32_t>(query.max_wait_ms));
   request.set_isolation(ToProto(query.isolation));
   request.set_format(v1::RECORD_FORMAT_BATCHES);
-  const CallTarget target{
-      .node = node, .timeout_ms = timeout_ms, .may_forward = channels_.IsGateway(node)};
+  const CallTarget target{.node = node,
+                          .timeout_ms = timeout_ms,
+                          .may_forward = channels_.IsGateway(node),
+                          .cancellation = query.cancellation};
   channels_.Start<v1::FetchResponse>(target, std::move(request), ToFetched, std::move(done));
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/cancellation_token.h"
 #include "client/rpc/reply.h"
 #include "jangada/cluster.h"
 #include "jangada/group.h"
@@ -37,8 +38,9 @@ struct FetchQuery {
   int32_t max_bytes = 0;
   int64_t max_wait_ms = 0;
   Isolation isolation = Isolation::kReadCommitted;
-  std::string topic_id = {};    // empty: whichever topic has the name
-  std::string cluster_id = {};  // empty: whichever cluster answers
+  std::string topic_id = {};                             // empty: whichever topic has the name
+  std::string cluster_id = {};                           // empty: whichever cluster answers
+  std::shared_ptr<CancellationToken> cancellation = {};  // see CallTarget
 };
 
 struct Fetched {

@@ -2,6 +2,7 @@
 // they read and from where: consumer_assignment_test.cc.
 #include "jangada/consumer.h"
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 
@@ -58,6 +59,52 @@ TEST_F(ClientTest, MostIdlePartitionsWaitLongAndStillLeaveALeaderThatHangs) {
     ASSERT_FALSE(polled->records.empty()) << consumer.trouble();
     records += polled->records.size();
   }
+}
+
+/// Each poll lasts a minute, unless a record ends it.
+class WideConsumerTest : public ClientTest {
+ protected:
+  static constexpr int kShort = 8;
+  static constexpr int kLong = 4;
+
+  void SetUp() override {
+    ClientTest::SetUp();
+    CreateTopic("t", kShort + kLong, NodeId(1));
+    consumer_ = std::make_unique<Consumer>(*client_, ConsumerOptions{.max_wait_ms = 60'000});
+    for (int32_t partition = 0; partition < kShort + kLong; ++partition)
+      consumer_->Assign({"t", partition}, 0);
+    ASSERT_TRUE(Eventually([&] { return Node(1).broker.fetches >= kShort + kLong; }));
+    for (int32_t partition = kShort; partition < kShort + kLong; ++partition)
+      Produce(Node(1), One("t", partition, "caught up"));
+    ASSERT_TRUE(Eventually([&] { return Node(1).broker.fetches >= kShort + 2 * kLong; }));
+  }
+  void TearDown() override {
+    consumer_.reset();
+    ClientTest::TearDown();
+  }
+
+  int64_t OpenCalls() {
+    const server::GrpcStats stats = Node(1).server->stats();
+    return std::ranges::find(stats.methods, "Fetch", &server::MethodStats::method)->open;
+  }
+
+  std::unique_ptr<Consumer> consumer_;
+};
+
+TEST_F(WideConsumerTest, ALongPollEndsWithItsAssignment) {
+  for (int32_t partition = kShort; partition < kShort + kLong; ++partition)
+    consumer_->Unassign({"t", partition});
+  EXPECT_TRUE(Eventually([&] { return OpenCalls() == kShort; }));
+  EXPECT_EQ(Node(1).broker.fetches, kShort + 2 * kLong) << "no poll has run out of time";
+}
+
+TEST_F(WideConsumerTest, ALongPollTakesThePlaceOfTheLastShortOne) {
+  for (int32_t partition = 0; partition < kShort; ++partition) {
+    consumer_->Unassign({"t", partition});
+    Produce(Node(1), One("t", partition, "ends the poll"));
+  }
+  EXPECT_TRUE(Eventually(
+      [&] { return Node(1).broker.fetches == kShort + 2 * kLong + 1 && OpenCalls() == kLong; }));
 }
 
 TEST_F(ClientTest, AConsumerThatReachesNobodySaysSo) {
