@@ -144,8 +144,10 @@ std::vector<ReadPosition> FetchWork::IdlePositions() const {
 
 void FetchWork::Fail(Place place, Code code) {
   urgent_ = true;
+  FetchResponse::Partition& answer = AnswerAt(place);
+  answer.high_watermark = answer.last_stable_offset = answer.log_start_offset = -1;
   // Versions before 6 do not know the storage error, and kafka-go does not retry it.
-  AnswerAt(place).error_code = code == Code::kKafkaStorageError ? Code::kNotLeaderOrFollower : code;
+  answer.error_code = code == Code::kKafkaStorageError ? Code::kNotLeaderOrFollower : code;
 }
 
 /// Replaces what the part had. REQUIRES: the lock, or nobody else yet.

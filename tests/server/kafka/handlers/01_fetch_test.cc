@@ -155,7 +155,9 @@ TEST_F(KafkaFetch, APollWakesWhenItsRecordsAreTrimmed) {
   auto reply = StartPoll(request);
   Append(1, {"too little"});
   cluster_.DeleteRecords({"t", 1}, 1);
-  EXPECT_EQ(PartitionsOf(std::move(reply))[1].error_code, Code::kOffsetOutOfRange);
+  const FetchResponse::Partition trimmed = PartitionsOf(std::move(reply))[1];
+  EXPECT_EQ(trimmed.error_code, Code::kOffsetOutOfRange);
+  EXPECT_EQ(trimmed.log_start_offset, -1) << "not the one from before the wait";
 }
 
 TEST_F(KafkaFetch, APollWakesWhenItsTopicIsDeleted) {
