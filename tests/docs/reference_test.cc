@@ -124,6 +124,7 @@ NodeStats StatsWithEverySeries() {
   stats.connections["grpc"] = 1;
   stats.troubles["kind"] = 1;
   stats.backup.emplace().age_ms = 0;
+  stats.backup->sweep_faults = 0;
   stats.shards.resize(1);
   stats.replicas.peers.try_emplace(NodeId(2));
   stats.replicas.partitions.emplace_back().compacted = true;
