@@ -94,7 +94,7 @@ EVERYDAY_ROWS = [
     Row("100 records/s to a consumer of 1,000 partitions, against one of 6, processor, µs a record", "trickle-1000 cpu",
         OURS, 1.3, their_figure="trickle-6 cpu"),
     Row("the same, against Kafka", "trickle-1000 cpu", KAFKA),
-    Row("the same over gRPC, against a consumer of 6", "grpc-trickle-1000 cpu", OURS, their_figure="grpc-trickle-6 cpu"),
+    Row("the same over gRPC, against one of 6", "grpc-trickle-1000 cpu", OURS, their_figure="grpc-trickle-6 cpu"),
     Row("100 records/s to Java's consumer of 2,000 partitions, processor, µs a record", "trickle-2000 cpu", KAFKA, 0.5),
     Row("a reader that begins ten seconds behind 51 MB/s, MB/s", "lagging speed", KAFKA, more_is_better=True),
     Row("the same, p99 of the producer meanwhile, ms", "lagging p99", KAFKA),

@@ -44,6 +44,7 @@ class DebianTest(unittest.TestCase):
         print(f"{len(commands)} commands, {seconds:.1f} s", end=" ", flush=True)
         self.assertEqual(printed[-1], "hello, jangada\n")
         self.assertLessEqual(len(commands), 4)
+        self.assertIn("is ready", machine.sh("runuser -u nobody -- jangada dev -- jangada wait --ready"))
 
         machine.sh(f"echo 'shards: 1' >>{CONFIG}")
         before = machine.unit("MainPID")
