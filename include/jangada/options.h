@@ -148,7 +148,9 @@ struct ConsumerOptions {
   int32_t fetch_bytes = 1 << 20;                // of one partition in one answer; at most 4 MiB
   size_t buffer_bytes_per_partition = 4 << 20;  // read ahead of Poll, as stored (compressed)
   size_t buffer_bytes = 64 << 20;               // the same, over all partitions
-  int64_t max_wait_ms = 500;  // a node may hold a fetch that has nothing so long; at most 60,000
+  /// A node may hold a fetch that has nothing so long; at most 60,000. Beyond eight partitions at
+  /// one node, those without a backlog wait for 15 s at least.
+  int64_t max_wait_ms = 500;
   int64_t try_timeout_ms = 1500;  // beyond that wait: then the node hangs
   int64_t retry_backoff_ms = 20;
   int64_t max_retry_backoff_ms = 100;
