@@ -40,8 +40,14 @@ bool Nemesis::SendAway(const Fault& fault, Random random) {
     std::erase(others, victim);
     const NodeId spare = OneOf(cluster_.ids(), random);
     if (std::ranges::count(partition.replicas, spare) == 0) others.push_back(spare);
-    ask_after(fault.for_us / 10, move_to(others), std::nullopt);
-    ask_after(fault.for_us * 9 / 10, move_to(partition.replicas), Rare::kAbsentReplicaAddedAgain);
+    const bool drops = others.size() < partition.replicas.size();
+    const auto has_rot = [this](NodeId id) { return cluster_.node(id).disk().rotten() > 0; };
+    if (!drops || !std::ranges::all_of(others, has_rot)) {
+      is_dropping_replica_ = drops;
+      ask_after(fault.for_us / 10, move_to(others), std::nullopt);
+      ask_after(fault.for_us * 9 / 10, move_to(partition.replicas), Rare::kAbsentReplicaAddedAgain);
+      Later(fault, [this] { is_dropping_replica_ = false; });
+    }
   }
   Fault back = fault;
   back.for_us += kCatchUpUs;

@@ -464,14 +464,9 @@ bool Nemesis::Damage(const Fault& fault, NodeId victim, Random random) {
         cluster_.world().After(static_cast<int64_t>(random.Below(5'000 * kMs)),
                                [this] { ScrubAll(cluster_); });
       }
-      if (random.Chance(1, 2) && ScatterRot(cluster_, Random(random.Next()))) return true;
-      const std::vector<GroupId> groups = cluster_.checker().Groups();
-      if (groups.empty()) return false;
-      const GroupId group = GroupToStrike(cluster_, groups, random);
-      const raft::IndexRange held = cluster_.checker().Held(victim, group);
-      if (held.empty()) return false;
-      const raft::Index index = random.Between(held.first, held.last);
-      return disk.Rot(group, index, random.Chance(1, 2));
+      const bool scatters = random.Chance(1, 2) && !is_dropping_replica_;
+      if (scatters && ScatterRot(cluster_, Random(random.Next()))) return true;
+      return RotOneEntry(cluster_, victim, random);
     }
     case FaultKind::kLoseTail:
       if (!node.IsUp()) return false;

@@ -102,6 +102,8 @@ class Nemesis {
   Growth growth_;
   Scenes scenes_;
   bool over_ = false;
+  /// An absent replica is to be dropped with none in its place, so it must hold no last sound copy.
+  bool is_dropping_replica_ = false;
   /// Lie in wait for a leader that begins to change its group's membership.
   std::vector<const Fault*> ambushes_;
   std::set<NodeId> dead_;                            // stay down until the end

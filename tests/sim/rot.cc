@@ -18,6 +18,16 @@ GroupId GroupToStrike(Cluster& cluster, const std::vector<GroupId>& groups, Rand
   return cleaned != groups.end() && random.Chance(2, 3) ? *cleaned : OneOf(groups, random);
 }
 
+bool RotOneEntry(Cluster& cluster, NodeId victim, Random random) {
+  const std::vector<GroupId> groups = cluster.checker().Groups();
+  if (groups.empty()) return false;
+  const GroupId group = GroupToStrike(cluster, groups, random);
+  const raft::IndexRange held = cluster.checker().Held(victim, group);
+  if (held.empty()) return false;
+  const raft::Index index = random.Between(held.first, held.last);
+  return cluster.node(victim).disk().Rot(group, index, random.Chance(1, 2));
+}
+
 bool ScatterRot(Cluster& cluster, Random random) {
   const RaftChecker& checker = cluster.checker();
   const std::vector<GroupId> groups = checker.Groups();

@@ -15,6 +15,9 @@ class Cluster;
 /// One of `groups`, with a liking for one that is compacted. REQUIRES: there are some.
 GroupId GroupToStrike(Cluster& cluster, const std::vector<GroupId>& groups, Random& random);
 
+/// Damages one entry on one node. False if the node holds none of the group that was drawn.
+bool RotOneEntry(Cluster& cluster, NodeId victim, Random random);
+
 /// Damages committed entries of one group on all its voters, the leader too. Each entry keeps a
 /// sound copy, and no log loses its end. False: no group can bear that now.
 bool ScatterRot(Cluster& cluster, Random random);
