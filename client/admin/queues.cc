@@ -6,6 +6,7 @@
 #include "base/invalid.h"
 #include "base/utf8.h"
 #include "client/routing/ask.h"
+#include "client/routing/ask_leaders.h"
 #include "client/wire/plain_record.h"
 #include "jangada/v1/log.pb.h"
 
@@ -69,15 +70,20 @@ Status QueueCalls::Alter(const v1::AlterQueueRequest& request) const {
 }
 
 Result<v1::ListQueuesResponse> QueueCalls::List() const {
-  TRY_ASSIGN(auto response, Ask<v1::ListQueuesResponse>(client.core(), CallKind::kSlow, timeout_ms,
-                                                        v1::ListQueuesRequest()));
-  return response;
+  const auto is_complete = [](const v1::ListQueuesResponse& list) {
+    return std::ranges::all_of(list.queues(),
+                               [](const auto& queue) { return queue.silent_partitions() == 0; });
+  };
+  return AskLeaders<v1::ListQueuesResponse>(client.core(), timeout_ms, v1::ListQueuesRequest(),
+                                            is_complete);
 }
 
 Result<v1::DescribeQueueResponse> QueueCalls::Describe(const std::string& queue) const {
+  TRY(CheckQueueText(queue));
   v1::DescribeQueueRequest request;
   request.set_queue(queue);
-  return AskOfQueue<v1::DescribeQueueResponse>(*this, CallKind::kSlow, request);
+  const auto is_complete = [](const auto& answer) { return answer.silent_partitions().empty(); };
+  return AskLeaders<v1::DescribeQueueResponse>(client.core(), timeout_ms, request, is_complete);
 }
 
 Result<v1::ResetQueueResponse> QueueCalls::Reset(const v1::ResetQueueRequest& request) const {

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "client/admin/queues.h"
 #include "client/routing/ask.h"
+#include "client/routing/ask_leaders.h"
 #include "jangada/v1/admin.pb.h"
 #include "jangada/v1/group.pb.h"
 #include "jangada/v1/log.pb.h"
@@ -130,8 +131,15 @@ Result<v1::DescribeMirrorsResponse> Target::Describe(const NamePattern& names,
                                                      bool with_partitions) const {
   v1::DescribeMirrorsRequest request;
   request.set_with_partitions(with_partitions);
-  TRY_ASSIGN(auto all,
-             Ask<v1::DescribeMirrorsResponse>(client.core(), CallKind::kSlow, timeout_ms, request));
+  const auto lacks_partitions = [&names](const MirroredTopic& topic) {
+    return topic.is_mirror() && topic.sum().partitions() < topic.partitions() &&
+           names.Matches(topic.name());
+  };
+  const auto is_complete = [&](const v1::DescribeMirrorsResponse& answer) {
+    return !with_partitions || std::ranges::none_of(answer.topics(), lacks_partitions);
+  };
+  TRY_ASSIGN(auto all, AskLeaders<v1::DescribeMirrorsResponse>(client.core(), timeout_ms, request,
+                                                               is_complete));
   v1::DescribeMirrorsResponse matching;
   for (MirroredTopic& topic : *all.mutable_topics()) {
     if (names.Matches(topic.name())) *matching.add_topics() = std::move(topic);

@@ -37,7 +37,7 @@ struct Target {
   /// As many as a report may name, the faults first.
   Status Report(uint64_t process, Omissions omissions) const;
   /// The topics that are or were mirrors and match `names`, and what the processes leave out of
-  /// them.
+  /// them. With partitions, it waits briefly for those whose leader is changing.
   Result<v1::DescribeMirrorsResponse> Describe(const NamePattern& names,
                                                bool with_partitions) const;
   Status Promote(const std::string& topic) const;

@@ -58,13 +58,13 @@ bool MustConfirm(const Core& core, CallKind kind, const std::string& node) {
   return kind == CallKind::kChangeOnce || !core.nodes.IsConfirmed(node, since_us);
 }
 
+}  // namespace
+
 void PauseFor(Executor& loop, int64_t pause_ms) {
   AwaitOnLoop(loop, [&loop, pause_ms](Done<Nothing> done) {
     loop.After(pause_ms * 1000, [done = std::move(done)]() mutable { done(Nothing()); });
   });
 }
-
-}  // namespace
 
 Reply<Freshness> ConfirmNode(Core& core, const CallTarget& target) {
   const auto reply =

@@ -45,6 +45,8 @@ class TimeLeft {
   const int64_t until_us_;
 };
 
+void PauseFor(Executor& loop, int64_t pause_ms);
+
 /// A node that is cut off from the controller answers too, but another node's answer is preferred.
 enum class Freshness : uint8_t { kCurrent, kMaybeStale };
 

@@ -19,4 +19,5 @@ target_compile_definitions(client_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOUR
 jangada_python_test(cli_manual_test FILE cli/manual_test.py)
 jangada_python_test(cli_zsh_test FILE cli/zsh_test.py)
 jangada_python_test(cli_credentials_test FILE cli/credentials_test.py LABELS integration extended)
+jangada_python_test(cli_leader_change_test FILE cli/leader_change_test.py LABELS integration)
 jangada_python_test(cli_wait_test FILE cli/wait_test.py LABELS integration)
