@@ -239,7 +239,14 @@ TEST(Tidying, ErasingOneGroupLeavesMostTablesOfAnotherAlone) {
   }
   store.TrimTo(kFirehose, 1);
   ASSERT_TRUE(store.call().EraseDeleted().ok());
+  store.Stop();
+  {
+    // Compactions that the appends have made due would replace tables too.
+    const RocksDb db = OpenRocksDb(store.options, false).value().db;
+    for (auto* family : {db.entries, db.sparse, db.meta}) ASSERT_TRUE(db.Compact({}, family).ok());
+  }
   const std::vector<fs::path> before = store.Files(".sst");
+  store.Start();
   store.Append(kFirehose, BusyStore::EntryOf(2, 1000));
   store.Start();
   store.TrimTo(kFirehose, 2);
