@@ -1,10 +1,10 @@
 """The trials of seeded bugs: which seed kills which mutant, and what the table says. Used by mutants.py.
 
-Seeds are tried in turns, one of each mutant that still lives, until all are dead or the time is up: the hard ones get
-what the easy ones leave. Mutants begin at different seeds, so that the table does not depend on what one world is like.
+Seeds are tried in turns, one of each mutant that still lives, until each is dead or has had its number of runs. So the
+verdict does not depend on the machine's speed, unless --cpu-seconds ends the trials early.
+Mutants begin at different seeds, so that the table does not depend on what one world is like.
 A world that never comes to a mutant's place is the same with it and without it. So each such run tells which other
 mutants that world cannot kill, and they pass over its seed.
-Time is counted in seconds of the processor, so that a busy machine judges no worse.
 """
 
 import concurrent.futures
@@ -26,6 +26,7 @@ UNIT_TEST_SECONDS = 1800
 MAY_SURVIVE = 1 / 20
 MAY_NEED_A_UNIT_TEST = 1 / 5
 SEEDS_OF_A_THEME = 2_000  # more than there is time for
+MOST_RUNS = 200  # of one mutant
 RUNS_OF_SURVIVORS = 15  # of those whose file says why they may live, or names a unit test: the others need the time
 TURNS_OF_THE_OTHERS = 4  # for the same reason, the others get so many runs for each run of theirs
 
@@ -171,7 +172,7 @@ class Trial:
         return self.runs if self.needs_a_seed() else self.runs * TURNS_OF_THE_OTHERS
 
     def may_go_on(self, max_seeds):
-        has_runs = self.needs_a_seed() or self.runs < RUNS_OF_SURVIVORS
+        has_runs = self.runs < (MOST_RUNS if self.needs_a_seed() else RUNS_OF_SURVIVORS)
         return self.killer is None and has_runs and self.given < min(max_seeds, len(self.seeds))
 
     def passes_calm(self):
@@ -199,7 +200,7 @@ class Trial:
 
 
 def hunt(trials, unmutated, arguments, say):
-    """Tries seeds until every mutant is dead or the time is up. Notes the runs that missed their mutant in `unmutated`."""
+    """Tries seeds until every mutant is dead or has had its runs. Notes the runs that missed their mutant in `unmutated`."""
     spent = 0.0
     running = {}
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
@@ -226,7 +227,7 @@ def hunt(trials, unmutated, arguments, say):
                 if outcome.misses(trial.mutant.name):
                     unmutated[outcome.seed] = outcome
             say(f"{sum(trial.killer is not None for trial in trials)} of {len(trials)} killed, "
-                f"{spent:.0f} of {arguments.cpu_seconds:.0f} s of the processor")
+                f"{spent:.0f} s of the processor")
 
 
 def check_innocence(trials, unmutated, arguments, say):

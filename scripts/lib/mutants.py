@@ -28,6 +28,7 @@ must pass without it. Exit 0: 95 of 100 are found, at most a fifth by a unit tes
 """
 
 import argparse
+import math
 import os
 import pathlib
 import re
@@ -130,11 +131,17 @@ class Product:
         return SWITCH + self.texts[file]
 
 
+def sources_of_test_programs(root: pathlib.Path) -> list[tuple[str, pathlib.Path]]:
+    """Each test program with each of its source files, as CMake lists them."""
+    return [(program, lists.parent / source) for lists in (root / "tests").rglob("CMakeLists.txt")
+            for program, rest in re.findall(r"^jangada_test(?:_without_tsan)?\((\w+)([^)]*)", lists.read_text(), re.M)
+            for source in rest.split() if source.endswith("_test.cc")]
+
+
 def missing_unit_tests(mutants: list[Mutant], root: pathlib.Path = ROOT) -> list[str]:
-    """One sentence for each bug that names a test which its program lacks. Program X_tests has the sources below X."""
-    defined = {(f"{directory}_tests", f"{suite}.{name}") for path in (root / "tests").rglob("*.cc")
-               for suite, name in re.findall(r"^TEST(?:_F)?\(\s*(\w+),\s*(\w+)\)", path.read_text(), re.M)
-               for directory in path.relative_to(root / "tests").parent.parts}
+    """One sentence for each bug that names a test which its program lacks."""
+    defined = {(program, f"{suite}.{name}") for program, path in sources_of_test_programs(root)
+               for suite, name in re.findall(r"^TEST(?:_F)?\(\s*(\w+),\s*(\w+)\)", path.read_text(), re.M)}
     return [f"{mutant.name}: there is no test {mutant.unit_test[-1]} in {mutant.unit_test[0]}; "
             "name the one that has taken its place"
             for mutant in mutants if mutant.unit_test and tuple(mutant.unit_test) not in defined]
@@ -225,7 +232,7 @@ def main():
     trials.add_argument("--jobs", type=int, default=os.cpu_count())
     trials.add_argument("--first-seed", type=int, default=1)
     trials.add_argument("--starts", type=int, default=32, help="a mutant begins at one of so many first seeds, by its name")
-    trials.add_argument("--cpu-seconds", type=float, default=1200, help="for the whole list; ten minutes on two cores")
+    trials.add_argument("--cpu-seconds", type=float, default=math.inf, help="for the whole list; by default no limit")
     trials.add_argument("--max-seeds", type=int, default=1_000_000, help="a mutant that lives so long survives")
     trials.add_argument("--calm-seeds", type=int, default=2, help="seeds without faults that each must pass")
     arguments = parser.parse_args()

@@ -104,16 +104,18 @@ class SeededBugTest(unittest.TestCase):
         source = self.root / "tests/raft/quorum_test.cc"
         source.parent.mkdir(parents=True)
         source.write_text("TEST(Quorum, HalfIsTooFew) {}\n")
+        source.with_name("CMakeLists.txt").write_text("jangada_test(raft_tests\n  SOURCES quorum_test.cc LIBS raft)\n")
         self.assertEqual(mutants.missing_unit_tests([mutant], self.root), [])
         source.write_text("TEST(Quorum, Renamed) {}\n")
         self.assertIn("there is no test Quorum.HalfIsTooFew", mutants.missing_unit_tests([mutant], self.root)[0])
 
     def test_a_unit_test_of_another_program_is_named(self):
-        mutant = self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: base_tests Quorum.HalfIsTooFew"))
+        mutant = self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: raft_tests Quorum.HalfIsTooFew"))
         source = self.root / "tests/raft/quorum_test.cc"
         source.parent.mkdir(parents=True)
         source.write_text("TEST(Quorum, HalfIsTooFew) {}\n")
-        self.assertIn("no test Quorum.HalfIsTooFew in base_tests", mutants.missing_unit_tests([mutant], self.root)[0])
+        source.with_name("CMakeLists.txt").write_text("jangada_test(quorum_test SOURCES quorum_test.cc)\n")
+        self.assertIn("no test Quorum.HalfIsTooFew in raft_tests", mutants.missing_unit_tests([mutant], self.root)[0])
 
     def test_a_switch_of_another_name_is_refused(self):
         self.assertIn('Mutant("other")', self.mutant(GOOD, "other").mistake())
@@ -233,6 +235,18 @@ class TrialsTest(unittest.TestCase):
         with mock.patch.object(mutant_trials, "run_seed", run_seed):
             status, text = self.table(FakeMutant("hangs"), FakeMutant("late"), jobs=1)
         self.assertEqual(status, 0, text)
+
+    def test_a_slow_machine_gives_each_mutant_as_many_runs_as_a_fast_one(self):
+        for cpu_seconds in (1, 100):
+            def run_seed(_program, seed, _mutant=None, faults=True, cost=cpu_seconds):
+                return mutant_trials.Outcome(seed, "", "", reached=1, cpu_seconds=cost)
+
+            with mock.patch.object(mutant_trials, "run_seed", run_seed), \
+                    mock.patch.object(mutants, "all_mutants", lambda: [FakeMutant("lives")]), \
+                    mock.patch("sys.argv", ["mutants.py", "run", "--sim", str(self.sim)]), \
+                    contextlib.redirect_stdout(io.StringIO()) as out:
+                self.assertEqual(mutants.main(), 1)
+            self.assertIn(f" of {mutant_trials.MOST_RUNS} seeds", self.line(out.getvalue(), "lives"))
 
     def test_one_job_without_calm_seeds_runs_only_the_killer_again_after_the_kill(self):
         status, text = self.table(FakeMutant("late"), jobs=1, calm_seeds=0)

@@ -74,7 +74,7 @@ foreach(canary_with_file ${canaries})
     COMMENT "Putting in the seeded bug ${canary}" VERBATIM)
   list(APPEND canary_files ${canary_folder}/${file})
   set(hunt python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py run --sim $<TARGET_FILE:sim_canary> --only ${canary}
-    --jobs 1 --max-seeds 100 --cpu-seconds inf)
+    --jobs 1 --max-seeds 100)
   jangada_command_test(sim_canary_${canary}_test COMMAND ${hunt} --calm-seeds 0 LABELS slow)
   # This one also checks that worlds without faults pass with the bug.
   jangada_command_test(sim_canary_${canary}_calm_test COMMAND ${hunt} LABELS extended)
