@@ -54,6 +54,19 @@ class LastCopyTest(DamageCase):
         self.cluster.start(3)
         self.assert_every_node_serves("large", self.without(*lost))
 
+    def test_fewer_replicas_are_refused_while_those_that_stay_wait_for_a_repair(self) -> None:
+        self.stop_with_all_in_files()
+        for node in (1, 2):
+            self.damage(node, 40)
+        self.cluster.start(1, 2)
+        self.eventually(lambda: "node_down" in self.causes(), "the verdict on node 3")
+        self.refused(5, "wait for a sound copy", "node", "scrub", "1", "2")
+        self.refused(5, "every node that would keep", "topic", "alter", "large", "--replicas", "2")
+        self.cluster.start(3)
+        self.eventually(lambda: self.jangada("node", "scrub").returncode == 0, "the repair")
+        self.do("topic", "alter", "large", "--replicas", "2")
+        self.assertTrue(self.do("consume", "large").encode() == self.data)
+
     def test_a_lost_abort_marker_is_rebuilt_so_that_readers_get_the_later_commits(self) -> None:
         self.do("topic", "create", "bank", "--partitions", "1")
         produce = ("produce", "bank", "--transaction", "--transactional-id", "teller")

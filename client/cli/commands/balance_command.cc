@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 
+#include "client/admin/maintenance.h"
 #include "client/cli/output/maintenance_json.h"
 #include "client/cli/output/partition_report.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
+#include "server/cluster/topic_config.h"
 
 namespace jangada::client {
 namespace {
@@ -101,6 +104,37 @@ Status Balance(const Context& context, const BalanceOptions& options) {
   return Answer(context, json::Balance(plan, true), "balanced");
 }
 
+/// The cluster refuses it too, but only after the topics before this one have lost their replicas.
+Status CheckTopicAllows(const TopicView& topic, int32_t replicas) {
+  TRY_ASSIGN(const auto config, server::ParseTopicConfig(server::ValidOverrides(topic.configs)));
+  const Status allowed = server::CheckMinInsyncReplicas(config.min_insync_replicas, replicas);
+  if (allowed.ok() || replicas >= topic.replication_factor) return {};
+  return Error{allowed.error().code, "topic " + topic.name + ": " + allowed.error().message};
+}
+
+bool DropsReplicas(const Move& move) { return move.to.size() < move.from.size(); }
+
+/// Only damage that a read or a scrub has found is known, and only by node.
+Status CheckSoundCopiesStay(const Context& context, const Layout& layout,
+                            const std::vector<Move>& moves) {
+  MaintenanceCalls calls(context.client, context.timeout_ms);
+  std::set<int32_t> damaged;
+  for (const auto& [id, node] : layout.nodes) {
+    if (!node.view.live) continue;
+    const auto found = calls.Scrub(node.view, /*start=*/false);  // older nodes lack the call
+    if (found.ok() && found->waiting_entries > 0) damaged.insert(id);
+  }
+  const auto is_damaged = [&damaged](int32_t node) { return damaged.contains(node); };
+  for (const Move& move : moves) {
+    if (!DropsReplicas(move) || !std::ranges::all_of(move.to, is_damaged)) continue;
+    return Error{ErrorCode::kFailedPrecondition,
+                 "every node that would keep " + Shown(move.where) +
+                     " has damaged entries that wait for a sound copy; start the nodes that are "
+                     "down, or remove those that are lost, and run `jangada node scrub`"};
+  }
+  return {};
+}
+
 /// The cluster takes a new number of replicas from a move that changes their number. A partition
 /// that lost a replica with a removed node, and has the new number already, makes no such move.
 Status SetReplicationFactor(const Context& context, const std::string& topic, int32_t replicas) {
@@ -125,11 +159,12 @@ Status SetReplicationFactor(const Context& context, const std::string& topic, in
 
 Status AlterReplicas(const Context& context, const std::vector<std::string>& topics,
                      int32_t replicas, const MoveLimits& limits) {
-  TRY(context.client.DescribeTopics(topics, context.timeout_ms));
+  TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics(topics, context.timeout_ms));
+  for (const TopicView& topic : view.topics) TRY(CheckTopicAllows(topic, replicas));
   TRY_ASSIGN(const Layout layout, ReadLayout(context));
   TRY_ASSIGN(BalancePlan plan, PlanReplicas(layout, topics, replicas));
-  if (std::ranges::any_of(plan.moves,
-                          [](const Move& move) { return move.to.size() < move.from.size(); })) {
+  if (std::ranges::any_of(plan.moves, DropsReplicas)) {
+    TRY(CheckSoundCopiesStay(context, layout, plan.moves));
     const std::string which = topics.size() == 1 ? topics[0] : Counted(std::ssize(topics), "topic");
     TRY(Confirm(context, "keep only " + Counted(replicas, "replica") + " of each partition of " +
                              which + "?"));
