@@ -9,8 +9,6 @@ namespace {
 
 constexpr int32_t kComparedBytes = 2 << 20;  // of one read
 constexpr int64_t kAskSourceAgainUs = 200'000;
-/// Long enough for the source to elect a leader.
-constexpr int64_t kSourcePatienceUs = 30'000'000;
 
 /// An answer without progress comes from a quota, or from a leader that is just taking over.
 Result<CommittedPiece> IfItGetsOn(Result<CommittedPiece> piece, int64_t offset) {
@@ -20,9 +18,9 @@ Result<CommittedPiece> IfItGetsOn(Result<CommittedPiece> piece, int64_t offset) 
 }
 
 template <class T>
-Result<T> Patiently(const std::function<Result<T>()>& ask) {
+Result<T> Patiently(int64_t patience_us, const std::function<Result<T>()>& ask) {
   const Stop never;
-  for (const int64_t until_us = SteadyUs() + kSourcePatienceUs;; never.Pause(kAskSourceAgainUs)) {
+  for (const int64_t until_us = SteadyUs() + patience_us;; never.Pause(kAskSourceAgainUs)) {
     Result<T> answer = ask();
     if (answer.ok() || SteadyUs() > until_us) return answer;
     const ErrorCode code = answer.error().code;
@@ -36,7 +34,7 @@ template <class T>
 Result<T> Verifier::AskSource(const TopicPartition& where,
                               const std::function<Result<T>(SourcePlace)>& ask) {
   const Uuid id = cluster_.topics.at(where.topic).id;
-  return Patiently<T>([&]() -> Result<T> {
+  return Patiently<T>(patience_us_, [&]() -> Result<T> {
     const SourceLeader leader =
         cluster_.topics.at(where.topic).partitions.at(static_cast<size_t>(where.partition));
     Result<T> answer = ask({where, id, leader});
@@ -71,8 +69,9 @@ ComparedLog Verifier::SourceLog(const TopicPartition& where) {
 
 ComparedLog Verifier::CopiedLog(const TopicPartition& where) const {
   const auto read = [this, where](int64_t offset) {
-    return Patiently<CommittedPiece>(
-        [&] { return IfItGetsOn(target_.Fetch(where, offset, kComparedBytes), offset); });
+    return Patiently<CommittedPiece>(patience_us_, [&] {
+      return IfItGetsOn(target_.Fetch(where, offset, kComparedBytes), offset);
+    });
   };
   const auto end = [this, where]() -> Result<int64_t> {
     TRY_ASSIGN(const auto ends, target_.client.EndOffsets(where.topic, target_.timeout_ms));

@@ -35,8 +35,11 @@ class Verifier {
   /// From `from`, or from the later of the two starts, up to the end that `copy` names.
   Result<Verified> Compare(const v1::MirrorPartition& copy, bool is_compacted, int64_t from = 0);
 
+  /// For how long a read is repeated while its partition is unavailable.
+  void set_patience_us(int64_t patience_us) { patience_us_ = patience_us; }
+
  private:
-  /// `ask` gets the partition's place, again and again for the target's time-out.
+  /// `ask` gets the partition's place, again and again while the patience lasts.
   template <class T>
   Result<T> AskSource(const TopicPartition& where,
                       const std::function<Result<T>(SourcePlace)>& ask);
@@ -49,6 +52,7 @@ class Verifier {
   const NamePattern topics_;
   SourceCluster cluster_;
   const std::function<void(int64_t)> on_read_;
+  int64_t patience_us_ = 30'000'000;  // long enough for the source to elect a leader
 };
 
 }  // namespace jangada::client::mirror

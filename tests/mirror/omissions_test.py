@@ -1,6 +1,9 @@
 """What a mirror does not copy is seen in status, and what only the copy has stays."""
 
+import concurrent.futures
 import json
+import os
+import signal
 import struct
 import time
 
@@ -84,6 +87,32 @@ class OmissionsTest(MirrorCase):
             self.target.run("group", "delete", self.name, "--yes")
             self.await_offsets({0: 15})
             eventually(lambda: self.name not in str(mirror.status()["omissions"]), "the warning to end")
+
+    def test_verify_waits_for_a_report_that_was_lost_with_its_node(self):
+        self.there.commit(self.name, self.name, {0: 15})
+        with self.mirror() as mirror:
+            self.await_offsets({0: 15})
+            self.here.commit(self.name, self.name, {0: 3})
+            self.await_omission(mirror, "keeps offset 3")
+            os.kill(mirror.pid(), signal.SIGSTOP)
+            self.target.kill(1, 2, 3)
+            self.target.start(1, 2, 3)
+            self.target.run("wait", "--ready", "--timeout", "60")
+            self.assertEqual(mirror.status()["omissions"], [])
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                verified = pool.submit(mirror.command, "verify")
+                concurrent.futures.wait([verified], timeout=3)  # time for a verify that does not wait to end
+                os.kill(mirror.pid(), signal.SIGCONT)
+                self.assertIn("the source has 15", self.refusal(verified.result()))
+        self.target.run("group", "delete", self.name, "--yes")
+
+    def test_a_copy_without_a_leader_is_not_said_to_differ(self):
+        with self.mirror("--replicas", "1") as mirror:
+            mirror.await_ends(self.ends())
+            node = self.target.leaders(self.name)[0]
+            self.target.stop(node)
+            self.addCleanup(self.target.start, node)
+            self.assertIn("not all topics could be compared", self.refusal(mirror.command("verify"), code=4))
 
     def test_the_way_back_follows_a_rewind(self):
         with self.mirror() as mirror:

@@ -13,11 +13,16 @@
 namespace jangada::client {
 namespace {
 
+/// A mirroring process reports every 5 s, and may first have to find another node.
+constexpr int64_t kReportPatienceUs = 20'000'000;
+constexpr int64_t kLookForReportEveryUs = 500'000;
+
 struct VerifyReport {
   int64_t records = 0;
   int64_t lag_records = 0;
   bool has_other_records = false;
   std::vector<std::string> differences;
+  size_t leaderless_topics = 0;  // each has a line among the differences
   std::vector<std::string> notes;
   json::Json partitions = json::Json::array();
 
@@ -67,6 +72,7 @@ std::map<std::string, mirror::MirroredTopic> Comparable(const v1::DescribeMirror
       report.differences.push_back(topic.name() +
                                    " has another number of partitions at the source");
     } else if (topic.sum().partitions() < topic.partitions()) {
+      ++report.leaderless_topics;
       report.differences.push_back(topic.name() +
                                    " cannot be compared: a partition has no leader here");
     } else {
@@ -107,16 +113,36 @@ Status CompareSettings(const mirror::Target& target, mirror::Source& source,
   return {};
 }
 
+bool HasRecentReport(const v1::DescribeMirrorsResponse& mirrors) {
+  return std::ranges::any_of(mirrors.processes(), [](const v1::MirrorProcess& one) {
+    return one.silent_ms() <= server::kMirrorSilentMs;
+  });
+}
+
+/// A report is lost with the node that held it. While a process may be running, this waits for its
+/// next one.
+Status AwaitReport(const MirrorSetup& setup, int64_t patience_us,
+                   v1::DescribeMirrorsResponse& mirrors) {
+  const auto may_be_followed = [](const mirror::MirroredTopic& topic) {
+    return topic.sum().has_source() && topic.sum().silent_partitions() < topic.sum().partitions();
+  };
+  const mirror::Stop never;
+  const int64_t until_us = NowUs() + patience_us;
+  while (!HasRecentReport(mirrors) && std::ranges::any_of(mirrors.topics(), may_be_followed) &&
+         NowUs() < until_us) {
+    never.Pause(kLookForReportEveryUs);
+    TRY_ASSIGN(mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
+  }
+  return {};
+}
+
 /// Only a mirroring process knows which groups are selected, and who owns their offsets.
 void AddOmissions(const v1::DescribeMirrorsResponse& mirrors, VerifyReport& report) {
   for (const mirror::Omission& one : OmissionsOf(mirrors)) {
     std::vector<std::string>& lines = one.is_fault ? report.differences : report.notes;
     if (std::ranges::count(lines, one.text) == 0) lines.push_back(one.text);
   }
-  const auto is_running = [](const auto& one) {
-    return one.silent_ms() <= server::kMirrorSilentMs;
-  };
-  if (std::ranges::none_of(mirrors.processes(), is_running))
+  if (!HasRecentReport(mirrors))
     report.notes.emplace_back(
         "the groups are not checked, because no mirroring process reports on them");
 }
@@ -141,6 +167,10 @@ Status PrintVerified(const Context& context, const VerifyReport& report) {
   }
   TRY(context.output.Print(text));
   if (is_equal) return {};
+  if (report.differences.size() == report.leaderless_topics) {
+    return Error{ErrorCode::kUnavailable,
+                 "not all topics could be compared; `jangada status` says why a leader is missing"};
+  }
   return Error{ErrorCode::kFailedPrecondition,
                report.has_other_records
                    ? "the copy and its source differ; if the source's records are the right ones, "
@@ -152,7 +182,7 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
   TRY_ASSIGN(const MirrorSetup setup, MirrorSetup::Make(context, options));
   const mirror::Stop never;
   mirror::Source source(setup.source, never.requested());
-  TRY_ASSIGN(const auto mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
+  TRY_ASSIGN(auto mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
   TRY_ASSIGN(const mirror::SourceCluster cluster, source.Describe(setup.topics));
   if (mirrors.topics().empty() && cluster.topics.empty()) return NoneMatches("topic", options);
   TRY_ASSIGN(const std::set<std::string> compacted, setup.target.CompactedTopics());
@@ -171,6 +201,8 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
       bar.Show(ProgressBar(done, total) + " compared " + Grouped(done) + " of " +
                Counted(total, "record"));
   });
+  const int64_t timeout_us = context.timeout_ms * 1000;
+  if (context.timeout_given) verifier.set_patience_us(timeout_us);
   for (const v1::MirrorPartition& copy : mirrors.partitions()) {
     const auto topic = topics.find(copy.topic());
     if (topic == topics.end()) continue;
@@ -192,6 +224,9 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
                              " must be verified again when it has caught up");
   }
   bar.Wipe();
+  TRY(AwaitReport(
+      setup, context.timeout_given ? std::min(timeout_us, kReportPatienceUs) : kReportPatienceUs,
+      mirrors));
   AddOmissions(mirrors, report);
   return PrintVerified(context, report);
 }
