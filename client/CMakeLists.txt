@@ -70,7 +70,7 @@ jangada_library(jangada_cli COLD
     cli/recover/recover_file.cc cli/recover/recover_group.cc cli/recover/recover_losses.cc cli/recover/recover_plan.cc cli/settings/password.cc
     cli/settings/profile.cc cli/settings/security_settings.cc cli/settings/token_settings.cc cli/status/catch_up_watch.cc
   PUBLIC jangada_client
-  PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_oauth jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
+  PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_cluster jangada_commit jangada_oauth jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
 add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc
   cli/commands/queue_command.cc cli/commands/queue_waiting.cc cli/output/queue_report.cc
   cli/commands/queue_dead_command.cc cli/commands/queue_orders.cc cli/commands/queue_redrive_command.cc cli/commands/queue_reset_command.cc

@@ -27,8 +27,10 @@ constexpr int64_t kHadRoomUs = 60'000'000;
 /// one on a slow line gets its turn, too.
 constexpr int64_t kReturnLagUs = 20'000;
 constexpr int64_t kReturnLagStepUs = 5'000;
-/// A leadership that began without one of the voters lasts until that one's readers have seen it.
-constexpr int64_t kShownToReadersUs = 5'000'000;
+/// A leadership is not given back before clients have seen it. Readers leave a dead follower only
+/// when the leader changes. And if librdkafka hears of the return while it still moves to the new
+/// leader, it stays there for good.
+constexpr int64_t kShortestLeadershipUs = 5'000'000;
 
 /// A round grows with the node's replicas, so that thousands of leaderships are back in seconds.
 constexpr size_t kReplicasPerTransfer = 64;
@@ -70,9 +72,9 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   GroupId last_looked_at;       // unsettled groups take turns
   GroupId last_returned;        // leaderships of other nodes, too
   GroupId last_given_away;      // led groups, too, while there is no space
-  std::map<NodeId, int64_t> last_full_us;    // of preferred leaders
-  std::map<GroupId, int64_t> misses;         // of to_return: see kReturnLagUs
-  std::map<GroupId, int64_t> held_since_us;  // of to_return: see kShownToReadersUs
+  std::map<NodeId, int64_t> last_full_us;   // of preferred leaders
+  std::map<GroupId, int64_t> misses;        // of to_return: see kReturnLagUs
+  std::map<GroupId, int64_t> led_since_us;  // of led
   TransferBackoff transfers;
   uint64_t rounds = 0;
   Executor::TimerId timer = 0;
@@ -223,7 +225,7 @@ void Reconciler::Impl::DropGroup(GroupId group) {
   unsettled.erase(group);
   to_return.erase(group);
   misses.erase(group);
-  held_since_us.erase(group);
+  led_since_us.erase(group);
   transfers.Forget(group);
   retired.erase(group);
   const bool here = running.erase(group) + on_disk.erase(group) > 0;
@@ -302,6 +304,7 @@ void Reconciler::Impl::ReturnLeaderships() {
     const GroupId group = *next;
     const PartitionInfo* partition = metadata->FindGroup(group);
     if (partition == nullptr || unsettled.contains(group) || busy.contains(group)) continue;
+    if (Now() - led_since_us[group] <= kShortestLeadershipUs) continue;
     const NodeId preferred = partition->replicas.front();
     // It would hand the partition on again: see Drain::HandOverIfUnfit.
     if (context.liveness.HasBadLink(preferred)) continue;
@@ -328,9 +331,6 @@ void Reconciler::Impl::ReturnIfClose(GroupId group, NodeId preferred,
                                      const std::optional<raft::RaftStatus>& status) {
   busy.erase(group);
   if (!status || !to_return.contains(group) || !IsCaughtUp(*status, preferred)) return;
-  if (std::ranges::any_of(status->peers, [](auto& one) { return one.voter && one.match == 0; })) {
-    if (Now() < held_since_us.try_emplace(group, Now()).first->second + kShownToReadersUs) return;
-  }
   const auto peer = std::ranges::find(status->peers, preferred, &raft::PeerStatus::node);
   if (peer->match >= goal.value_or(status->commit)) return HandOver(group, {preferred}, status);
   if (goal) return;
@@ -464,13 +464,14 @@ void Reconciler::OnMetadata(ClusterMetadataPtr metadata) {
 void Reconciler::OnLeadership(GroupId group, bool leading) {
   if (leading) {
     impl_->led.insert(group);
+    impl_->led_since_us.try_emplace(group, impl_->Now());
     impl_->SortLed(group);
   } else {
     impl_->led.erase(group);
     impl_->unsettled.erase(group);
     impl_->to_return.erase(group);
     impl_->misses.erase(group);
-    impl_->held_since_us.erase(group);
+    impl_->led_since_us.erase(group);
   }
 }
 

@@ -249,12 +249,11 @@ TEST_F(ReconcilerTest, APreferredLeaderThatTrailsTheMajorityTakesOverLateButDoes
   EXPECT_GT(status.last.index, 1'000u) << "it was 200 ms behind all along";
 }
 
-TEST_F(ReconcilerTest, ALeadershipThatBeganWithoutAVoterLastsAFewSeconds) {
+TEST_F(ReconcilerTest, ALeadershipLastsAFewSecondsThoughThePreferredLeaderIsReady) {
   Make();
   ApplyRecord(MakeTopic("t", {Nodes({2, 1, 3})}));
   RunForSeconds(5);
   host_.Lead(GroupId(1), Nodes({1, 2, 3}));
-  host_.statuses[GroupId(1)].peers.back().match = 0;
   reconciler_->OnLeadership(GroupId(1), true);
   host_.TakeLog();
   RunForSeconds(4);
@@ -273,9 +272,9 @@ class FailingTransferTest : public ReconcilerTest {
   void SetUp() override {
     Make();
     ApplyRecord(MakeTopic("t", {Nodes({2, 1, 3})}));
-    RunForSeconds(5);
     host_.Lead(kGroup, Nodes({1, 2, 3}));
     reconciler_->OnLeadership(kGroup, true);
+    RunForSeconds(5);
     host_.TakeLog();
   }
   /// The seconds, counted from now, in which transfers begin. `then` runs after each.
@@ -305,6 +304,8 @@ class FailingTransferTest : public ReconcilerTest {
   }
 
   const std::vector<int> growing_pauses_{0, 1, 3, 7, 15, 31, 47};
+  /// Each new leadership lasts 5 s, which is longer than the first pauses.
+  const std::vector<int> pauses_with_elections_{0, 6, 12, 18, 26, 42, 58};
 };
 
 TEST_F(FailingTransferTest, ThePartitionServesLongerAfterEachFailure) {
@@ -316,7 +317,7 @@ TEST_F(FailingTransferTest, AnElectionThatTheTargetLosesCountsAsAFailure) {
     Follow(3);
     LeadByTransfer();
   };
-  EXPECT_EQ(SecondsOfTransfers(60, another_wins), growing_pauses_);
+  EXPECT_EQ(SecondsOfTransfers(60, another_wins), pauses_with_elections_);
 }
 
 TEST_F(FailingTransferTest, ATargetThatLeadsAndIsLostAtOnceCountsAsAFailure) {
@@ -324,7 +325,7 @@ TEST_F(FailingTransferTest, ATargetThatLeadsAndIsLostAtOnceCountsAsAFailure) {
     Follow(2);
     LeadByElection();
   };
-  EXPECT_EQ(SecondsOfTransfers(60, target_is_lost), growing_pauses_);
+  EXPECT_EQ(SecondsOfTransfers(60, target_is_lost), pauses_with_elections_);
 }
 
 TEST_F(FailingTransferTest, ThePauseIsCountedFromTheLossOfTheLeader) {
@@ -340,7 +341,7 @@ TEST_F(FailingTransferTest, ThePauseEndsOnceTheTargetHasLedForAMinute) {
   Follow(2);
   RunForSeconds(60);
   LeadByElection();
-  EXPECT_EQ(SecondsOfTransfers(4), (std::vector{0, 1, 3}));
+  EXPECT_EQ(SecondsOfTransfers(9), (std::vector{5, 6, 8}));
 }
 
 TEST_F(FailingTransferTest, AMoveThatNeedsAnotherLeaderPausesToo) {
@@ -352,7 +353,7 @@ TEST_F(FailingTransferTest, ThePauseEndsWhenTheTargetHandsOverOnPurpose) {
   SecondsOfTransfers(32);
   Follow(2);
   LeadByTransfer();
-  EXPECT_EQ(SecondsOfTransfers(4), (std::vector{0, 1, 3}));
+  EXPECT_EQ(SecondsOfTransfers(9), (std::vector{5, 6, 8}));
 }
 
 TEST_F(FailingTransferTest, AnotherTargetNeedNotWait) {
@@ -385,7 +386,7 @@ TEST_F(ReconcilerTest, ThousandsOfLeadershipsGoBackInSeconds) {
     reconciler_->OnLeadership(GroupId(group), true);
   }
   host_.TakeLog();
-  RunForSeconds(7);
+  RunForSeconds(9);
   EXPECT_EQ(std::set(host_.log.begin(), host_.log.end()).size(), 1'000u);
 }
 
