@@ -2,6 +2,8 @@
 // repeated.
 #include "server/grpc/forwarding/forwarding_broker.h"
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <future>
 
 #include "server/broker/limits.h"
@@ -136,13 +138,14 @@ TEST_F(ForwardingBrokerTest, WithoutALeaderInTimeTheCallSaysThatNothingWasDone) 
 }
 
 TEST_F(ForwardingBrokerTest, LeaderThatRefusesConnectionsIsSurelyNotReached) {
-  const uint16_t port = leader_.server->port();
-  leader_.server->Shutdown(0);
-  leader_.server.reset();
+  // Bound, so that no other test gets the port, but not listening.
+  boost::asio::io_context io;
+  const boost::asio::ip::tcp::socket closed(io, {boost::asio::ip::address_v4::loopback(), 0});
+  SetGrpcPort(NodeId(2), closed.local_endpoint().port());
   v1::ProduceRequest request = One("t", 0, "a");
   request.set_timeout_ms(2'000);  // the first attempt to connect must end within it
   const grpc::Status status = TryProduce(here_, request);
-  EXPECT_EQ(status.error_code(), grpc::StatusCode::UNAVAILABLE) << status.error_message() << port;
+  EXPECT_EQ(status.error_code(), grpc::StatusCode::UNAVAILABLE) << status.error_message();
   EXPECT_EQ(Detail(status).fate(), v1::FATE_NOT_DONE);
 
   // It is tried again until another node leads.
