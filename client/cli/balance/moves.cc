@@ -1,8 +1,10 @@
 #include "client/cli/balance/moves.h"
 
 #include <algorithm>
+#include <chrono>
 #include <list>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include "client/admin/maintenance.h"
@@ -25,6 +27,8 @@ constexpr int64_t kRenewEveryUs = 2'000'000;
 constexpr int64_t kSettleUs = 15'000'000;
 /// Without a --timeout, a cluster that answers nothing for so long ends the command.
 constexpr int64_t kSilenceUs = 60'000'000;
+/// For a node that has just started to hear from all the others.
+constexpr int64_t kMeetNodesUs = 3'000'000;
 
 bool MayPass(const Error& error) {
   return error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kTimeout ||
@@ -34,6 +38,16 @@ bool MayPass(const Error& error) {
 Error ChangedMeanwhile(const Move& move) {
   return {ErrorCode::kFailedPrecondition,
           Shown(move.where) + " was changed since the plan was made"};
+}
+
+/// A plan must not take a node for down only because the one that answers has not met it yet.
+Result<TopicsView> DescribeOnceNodesHaveMet(const Context& context) {
+  const int64_t until_us = NowUs() + std::min(kMeetNodesUs, context.timeout_ms * 1000 / 2);
+  for (;;) {
+    TRY_ASSIGN(TopicsView view, context.client.DescribeTopics({}, context.timeout_ms));
+    if (std::ranges::all_of(view.nodes, &NodeView::live) || NowUs() >= until_us) return view;
+    std::this_thread::sleep_for(std::chrono::microseconds(kLookAtMovesEveryUs));
+  }
 }
 
 class Mover {
@@ -223,7 +237,7 @@ Option RateOption(MoveLimits* limits) {
 }
 
 Result<Layout> ReadLayout(const Context& context) {
-  TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({}, context.timeout_ms));
+  TRY_ASSIGN(const TopicsView view, DescribeOnceNodesHaveMet(context));
   if (view.controller == 0) {
     return Error{
         ErrorCode::kUnavailable,
