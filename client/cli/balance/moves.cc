@@ -1,10 +1,8 @@
 #include "client/cli/balance/moves.h"
 
 #include <algorithm>
-#include <chrono>
 #include <list>
 #include <set>
-#include <thread>
 #include <utility>
 
 #include "client/admin/maintenance.h"
@@ -46,7 +44,8 @@ Result<TopicsView> DescribeOnceNodesHaveMet(const Context& context) {
   for (;;) {
     TRY_ASSIGN(TopicsView view, context.client.DescribeTopics({}, context.timeout_ms));
     if (std::ranges::all_of(view.nodes, &NodeView::live) || NowUs() >= until_us) return view;
-    std::this_thread::sleep_for(std::chrono::microseconds(kLookAtMovesEveryUs));
+    if (!StopSignal().WaitFor(kLookAtMovesEveryUs))
+      return Error{ErrorCode::kInternal, "interrupted"};
   }
 }
 
