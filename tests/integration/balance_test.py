@@ -118,6 +118,27 @@ class GrowthTest(ClusterTest):
 
 
 class ShrinkTest(ClusterTest):
+    def test_a_refused_number_leaves_the_topic_as_it_was(self) -> None:
+        self.begin(3)
+        self.ask("topic create t --partitions 3 --config min.insync.replicas=2")
+        for numbers in ("--replicas 1", "--replicas 4", "--replicas 2 --partitions 1", "--partitions 3"):
+            self.ask(f"topic alter t --set retention.ms=123456789 {numbers}", 2)
+            self.assertNotIn("123456789", self.ask("topic describe t -o json"))
+            self.assertEqual(self.json("topic describe t")["replicas"], 3)
+        self.ask("topic alter t --reset min.insync.replicas --replicas 1")
+
+    def test_a_change_waits_for_a_stopped_node_and_names_it(self) -> None:
+        self.begin(3)
+        self.ask("topic create t --assignment 1,3")
+        self.cluster.stop(3)
+        self.eventually(lambda: "node_down" in self.cluster.run("status", "-o", "json", check=False), True)
+        self.eventually(lambda: self.cluster.leaders("t").get(0) in (1, 3), False)
+        said = self.ask("topic alter t --replicas 1 --timeout 8", 4)
+        self.assertRegex(said, "start its nodes: 1,3\n.*partition 0 of t has no leader")
+        self.assertEqual(self.json("partition list t")["partitions"][0]["desired_replicas"], [1, 3])
+        self.cluster.start(3)
+        self.ask("topic alter t --replicas 1")
+
     def test_a_topic_can_keep_the_replicas_that_are_left(self) -> None:
         self.begin(3)
         self.ask("topic create t --partitions 3 --config min.insync.replicas=2")

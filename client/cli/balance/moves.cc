@@ -105,6 +105,8 @@ class Mover {
       TRY(context_.client.MovePartition(move.where, move.to, kCallTimeoutMs));
       active_.push_back({&move, NowUs()});
     }
+    if (waits_for_.empty() && end < moves_.size() && states.contains(moves_[end].where))
+      waits_for_ = WaitsFor(states.at(moves_[end].where));
     return {};
   }
 
@@ -169,6 +171,9 @@ class Mover {
       const size_t most =
           moves_[end].copies == 0 ? kFreeMovesAtOnce : static_cast<size_t>(limits_.parallel);
       if (active_.size() + end - next_ >= most) break;
+      // Only a leader can carry a move out, and until then status would count the wrong replicas.
+      const PartitionStateView& state = states.at(moves_[end].where);
+      if (!state.from_leader && state.desired_replicas != moves_[end].to) break;
     }
     return end;
   }

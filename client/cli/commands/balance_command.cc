@@ -1,8 +1,10 @@
 #include "client/cli/commands/balance_command.h"
 
 #include <algorithm>
+#include <iostream>
 #include <memory>
 #include <set>
+#include <utility>
 
 #include "client/admin/maintenance.h"
 #include "client/cli/output/maintenance_json.h"
@@ -112,6 +114,20 @@ Status CheckTopicAllows(const TopicView& topic, int32_t replicas) {
   return Error{allowed.error().code, "topic " + topic.name + ": " + allowed.error().message};
 }
 
+/// Such moves wait for a leader, and must not hold up the others.
+void PutLastIfWithoutMajority(const Output& output, const Layout& layout,
+                              std::vector<Move>& moves) {
+  const auto runs = [&layout](int32_t node) { return layout.nodes.at(node).view.live; };
+  const auto last = std::ranges::stable_partition(moves, [&runs](const Move& move) {
+    return 2 * std::ranges::count_if(move.from, runs) > std::ssize(move.from);
+  });
+  if (last.empty() || output.json) return;
+  std::cerr << "jangada: warning: " << Shown(last.front().where)
+            << " lacks a running majority, and the change waits while it has no leader; start "
+               "its nodes: "
+            << JoinNumbers(last.front().from) << "\n";
+}
+
 bool DropsReplicas(const Move& move) { return move.to.size() < move.from.size(); }
 
 /// Only damage that a read or a scrub has found is known, and only by node.
@@ -157,23 +173,33 @@ Status SetReplicationFactor(const Context& context, const std::string& topic, in
 
 }  // namespace
 
-Status AlterReplicas(const Context& context, const std::vector<std::string>& topics,
-                     int32_t replicas, const MoveLimits& limits) {
-  TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics(topics, context.timeout_ms));
-  for (const TopicView& topic : view.topics) TRY(CheckTopicAllows(topic, replicas));
-  TRY_ASSIGN(const Layout layout, ReadLayout(context));
-  TRY_ASSIGN(BalancePlan plan, PlanReplicas(layout, topics, replicas));
+Result<ReplicaChange> PrepareReplicaChange(const Context& context,
+                                           const std::vector<TopicView>& topics, int32_t replicas) {
+  std::vector<std::string> names;
+  for (const TopicView& topic : topics) {
+    TRY(CheckTopicAllows(topic, replicas));
+    names.push_back(topic.name);
+  }
+  TRY_ASSIGN(Layout layout, ReadLayout(context));
+  TRY_ASSIGN(BalancePlan plan, PlanReplicas(layout, names, replicas));
+  PutLastIfWithoutMajority(context.output, layout, plan.moves);
   if (std::ranges::any_of(plan.moves, DropsReplicas)) {
     TRY(CheckSoundCopiesStay(context, layout, plan.moves));
-    const std::string which = topics.size() == 1 ? topics[0] : Counted(std::ssize(topics), "topic");
+    const std::string which = names.size() == 1 ? names[0] : Counted(std::ssize(names), "topic");
     TRY(Confirm(context, "keep only " + Counted(replicas, "replica") + " of each partition of " +
                              which + "?"));
   }
-  TRY(AddMovesUnderWay(context, topics, &plan.moves));
-  if (!context.output.json && !plan.moves.empty())
-    TRY(context.output.Print(Summary(plan, limits) + "\n"));
-  TRY(RunMoves(context, layout, plan.moves, limits));
-  for (const std::string& topic : topics) TRY(SetReplicationFactor(context, topic, replicas));
+  TRY(AddMovesUnderWay(context, names, &plan.moves));
+  return ReplicaChange{std::move(names), replicas, std::move(layout), std::move(plan)};
+}
+
+Status AlterReplicas(const Context& context, const ReplicaChange& change,
+                     const MoveLimits& limits) {
+  if (!context.output.json && !change.plan.moves.empty())
+    TRY(context.output.Print(Summary(change.plan, limits) + "\n"));
+  TRY(RunMoves(context, change.layout, change.plan.moves, limits));
+  for (const std::string& topic : change.topics)
+    TRY(SetReplicationFactor(context, topic, change.replicas));
   return {};
 }
 

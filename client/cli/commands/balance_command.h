@@ -10,8 +10,19 @@ namespace jangada::client {
 
 Command BalanceRow();
 
-/// Returns once every partition of these topics has so many replicas.
-Status AlterReplicas(const Context& context, const std::vector<std::string>& topics,
-                     int32_t replicas, const MoveLimits& limits);
+struct ReplicaChange {
+  std::vector<std::string> topics;
+  int32_t replicas = 0;
+  Layout layout;
+  BalancePlan plan;
+};
+
+/// Checks that the topics can have so many replicas, and asks before any is dropped. It changes
+/// nothing.
+Result<ReplicaChange> PrepareReplicaChange(const Context& context,
+                                           const std::vector<TopicView>& topics, int32_t replicas);
+
+/// Returns once every partition of the topics has the new number.
+Status AlterReplicas(const Context& context, const ReplicaChange& change, const MoveLimits& limits);
 
 }  // namespace jangada::client

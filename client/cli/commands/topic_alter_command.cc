@@ -44,10 +44,29 @@ Status CheckOptions(const AlterOptions& options) {
   return {};
 }
 
+/// Finds what would refuse the new numbers, before the settings or the replicas have changed.
+Result<ReplicaChange> PrepareNumbers(const Context& context, const AlterOptions& options,
+                                     const ConfigChanges& changes) {
+  if (options.partitions == 0 && options.replicas == 0) return ReplicaChange{};
+  TRY_ASSIGN(TopicsView view, context.client.DescribeTopics(options.topics, context.timeout_ms));
+  TopicView& topic = view.topics.at(0);
+  if (options.partitions > 0 && options.partitions <= std::ssize(topic.partitions)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "topic '" + topic.name + "' has " +
+                     Counted(std::ssize(topic.partitions), "partition") +
+                     ": the new number must be greater"};
+  }
+  if (options.replicas == 0) return ReplicaChange{};
+  for (const std::string& key : changes.reset) topic.configs.erase(key);
+  for (const auto& [key, value] : changes.set) topic.configs[key] = value;
+  return PrepareReplicaChange(context, view.topics, options.replicas);
+}
+
 Status AlterOne(const Context& context, const AlterOptions& options) {
   const std::string& name = options.topics.front();
   ConfigChanges changes{.set = {}, .reset = options.reset};
   TRY_ASSIGN(changes.set, ParseTopicSettings(options.set));
+  TRY_ASSIGN(const ReplicaChange replica_change, PrepareNumbers(context, options, changes));
   Words done;
   if (!changes.set.empty() || !changes.reset.empty()) {
     TRY(ConfirmTopicChanges(context, name, changes));
@@ -64,7 +83,7 @@ Status AlterOne(const Context& context, const AlterOptions& options) {
   // First, so that new partitions begin with the new number, and an interrupted command can be
   // repeated.
   if (options.replicas > 0) {
-    TRY(note(AlterReplicas(context, {name}, options.replicas, options.limits),
+    TRY(note(AlterReplicas(context, replica_change, options.limits),
              Counted(options.replicas, "replica")));
   }
   if (options.partitions > 0) {
@@ -86,7 +105,11 @@ Status AlterSeveral(const Context& context, const AlterOptions& options) {
   }
   std::ranges::sort(topics);
   topics.erase(std::ranges::unique(topics).begin(), topics.end());
-  if (!topics.empty()) TRY(AlterReplicas(context, topics, options.replicas, options.limits));
+  if (!topics.empty()) {
+    TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics(topics, context.timeout_ms));
+    TRY_ASSIGN(const auto change, PrepareReplicaChange(context, view.topics, options.replicas));
+    TRY(AlterReplicas(context, change, options.limits));
+  }
   return Answer(context, json::AlteredReplicas(topics, options.replicas),
                 "altered " + Counted(std::ssize(topics), "topic") + ": " +
                     Counted(options.replicas, "replica"));
