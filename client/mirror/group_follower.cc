@@ -18,6 +18,20 @@ constexpr int64_t kOffsetsBehindUs = 60'000'000;
 /// No copy reaches it, so the round waits until the source has answered for the partition.
 constexpr int64_t kUnknownEnd = std::numeric_limits<int64_t>::max();
 
+bool OnlyDelays(const Error& error) {
+  return IsPassing(error.code) || error.code == ErrorCode::kUnknownTopic;
+}
+
+/// Whether a round has learnt nothing about the group. A failure without a name means that `read`
+/// may lack groups.
+bool WasMissed(const std::string& group, const std::vector<SourceGroup>& read,
+               const std::vector<UnreadGroup>& failures) {
+  const auto failure = std::ranges::find(failures, group, &UnreadGroup::name);
+  if (failure != failures.end()) return OnlyDelays(failure->error);
+  return std::ranges::any_of(failures, [](const UnreadGroup& one) { return one.name.empty(); }) &&
+         std::ranges::find(read, group, &SourceGroup::name) == read.end();
+}
+
 }  // namespace
 
 void GroupFollower::Run() {
@@ -115,7 +129,7 @@ void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us) 
   // A group that fails for good is named, and does not keep the age of the others from being told.
   Delay delay;
   for (const auto& [name, error] : failures) {
-    if (name.empty() || IsPassing(error.code) || error.code == ErrorCode::kUnknownTopic) {
+    if (name.empty() || OnlyDelays(error)) {
       delay = {.reason = error.message, .group = name};
     } else {
       omissions.push_back({name, error.message});
@@ -124,13 +138,25 @@ void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us) 
   if (delay.reason.empty()) parts_.table.OnOffsetsCopied(ends, read_us);
   const std::lock_guard lock(mutex_);
   if (delay.reason.empty()) copied_us_ = read_us;
+  // What was wrong with a group holds until the group has been checked again.
+  for (Omission& former : omissions_) {
+    if (!former.name.empty() && WasMissed(former.name, read.groups, failures))
+      omissions.push_back(std::move(former));
+  }
+  has_result_ = true;
   delay_ = std::move(delay);
   omissions_ = std::move(omissions);
 }
 
 void GroupFollower::NoteDelay(Delay delay) {
   const std::lock_guard lock(mutex_);
+  has_result_ = true;
   delay_ = std::move(delay);
+}
+
+bool GroupFollower::HasResult() const {
+  const std::lock_guard lock(mutex_);
+  return has_result_;
 }
 
 void GroupFollower::AddOmissions(Omissions& omissions) const {

@@ -23,6 +23,8 @@ class GroupFollower {
 
   /// Adds the groups that do not follow the source. Any thread.
   void AddOmissions(Omissions& omissions) const;
+  /// Whether the first round has ended or met a delay. Any thread.
+  bool HasResult() const;
 
  private:
   /// Why the present round has not ended, or why the last one has failed.
@@ -52,6 +54,7 @@ class GroupFollower {
 
   mutable std::mutex mutex_;
   int64_t copied_us_ = SteadyUs();  // the `read_us` of the last whole round, or the start
+  bool has_result_ = false;
   Delay delay_;
   std::vector<Omission> omissions_;
 

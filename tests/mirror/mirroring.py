@@ -42,13 +42,15 @@ class Mirror:
         self.kill()
         error.add_note(f"the mirror's log ends:\n{self.log()[-3000:]}")
 
-    def _program(self) -> list[str]:
-        return [str(BIN / "jangada"), "-b", self.target.addresses(), *self.client_options]
+    def _program(self, node: int | None = None) -> list[str]:
+        addresses = self.target.address(node, "grpc") if node else self.target.addresses()
+        return [str(BIN / "jangada"), "-b", addresses, *self.client_options]
 
-    def start(self) -> None:
+    def start(self, node: int | None = None) -> None:
+        """The process is given the address of `node` alone, by default those of all nodes."""
         with open(self.log_file, "ab") as log:
             self.process = subprocess.Popen(
-                [*ENDS_WITH_US, *self._program(), "mirror", "run", *self.source, *self.options],
+                [*ENDS_WITH_US, *self._program(node), "mirror", "run", *self.source, *self.options],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def stop(self) -> None:

@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import os
 import signal
+import socket
 import struct
 import time
 
@@ -11,6 +12,7 @@ import confluent_kafka
 import jangada
 
 from tests.fixture.closed_cluster import ClosedCluster
+from tests.fixture.local_cluster import Cluster
 from tests.mirror.mirror_case import SETTINGS, MirrorCase, causes, eventually, kafka_settings
 from tests.mirror.mirroring import PATIENCE, Mirror, write_properties
 from tests.mirror.proxy import rewriting_proxy
@@ -92,19 +94,52 @@ class OmissionsTest(MirrorCase):
         self.there.commit(self.name, self.name, {0: 15})
         with self.mirror() as mirror:
             self.await_offsets({0: 15})
+            for node in (1, 2):  # node 1 keeps an older report, without the fault
+                mirror.stop()
+                mirror.start(node)
+                self.await_rounds(mirror, 2)
             self.here.commit(self.name, self.name, {0: 3})
             self.await_omission(mirror, "keeps offset 3")
             os.kill(mirror.pid(), signal.SIGSTOP)
-            self.target.kill(1, 2, 3)
-            self.target.start(1, 2, 3)
+            self.target.kill(2, 3)
+            self.target.start(2, 3)
             self.target.run("wait", "--ready", "--timeout", "60")
-            self.assertEqual(mirror.status()["omissions"], [])
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 verified = pool.submit(mirror.command, "verify")
                 concurrent.futures.wait([verified], timeout=3)  # time for a verify that does not wait to end
                 os.kill(mirror.pid(), signal.SIGCONT)
                 self.assertIn("the source has 15", self.refusal(verified.result()))
         self.target.run("group", "delete", self.name, "--yes")
+
+    def test_a_faulty_group_stays_reported_through_a_restart_and_an_outage(self):
+        self.target = self.enterContext(Cluster(nodes=3, settings=SETTINGS))
+        self.here = self.enterContext(jangada.Client(self.target.addresses(), timeout=PATIENCE))
+        self.there.commit(self.name, self.name, {0: 15})
+
+        def assert_reported_for(seconds):
+            until = time.monotonic() + seconds
+            while time.monotonic() < until:
+                self.assertIn("the source has 15", str(mirror.status()["omissions"]))
+                time.sleep(0.5)
+        with self.mirror() as mirror:
+            self.await_offsets({0: 15})
+            self.target.run("partition", "move", "__consumer_offsets", "0", "--replicas", "3", "--wait", "--yes")
+            self.here.commit(self.name, self.name, {0: 3})
+            self.await_omission(mirror, "keeps offset 3")
+            mirror.stop()
+            mirror.options = ("--timeout", "2")
+            mirror.start(node=1)
+            assert_reported_for(6)
+            self.await_rounds(mirror, 2)
+            self.target.stop(3)
+            assert_reported_for(16)  # a round of groups whose calls time out, and a report
+
+    def test_verify_gives_a_silent_source_no_more_than_the_timeout(self):
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        properties = write_properties(self.source.folder / "silent.properties", f"127.0.0.1:{silent.getsockname()[1]}",
+                                      {"request.timeout.ms": "3600000"})
+        with self.assertRaisesRegex(RuntimeError, str(silent.getsockname()[1])):
+            self.target.run("mirror", "verify", "--source", str(properties), "--topics", self.name, "--timeout", "5")
 
     def test_a_copy_without_a_leader_is_not_said_to_differ(self):
         with self.mirror("--replicas", "1") as mirror:

@@ -146,10 +146,9 @@ uint64_t ProcessId(const MirrorSetup& setup, const MirrorOptions& options) {
                                   options.topics + "\n" + options.groups);
 }
 
-/// To the log, and to the cluster for its status.
+/// To the cluster, for its status.
 void ReportOmissions(const mirror::Target& target, uint64_t process, mirror::Omissions omissions,
                      mirror::Notices& notices) {
-  notices.SayOnce(omissions);
   const Status reported = target.Report(process, std::move(omissions));
   notices.Say("report", reported.ok() || mirror::IsPassing(reported.error().code)
                             ? ""
@@ -177,13 +176,18 @@ Status RunMirror(const Context& context, const RunOptions& options) {
   std::optional<mirror::GroupFollower> groups;
   if (!options.mirror.groups.empty())
     groups.emplace(parts, /*wants_all=*/options.mirror.groups == MirrorOptions().groups);
-  const auto report = [&](const Status& followed) {
-    topics.ReportStops(followed);
+  const auto try_report = [&] {
+    const bool knows_groups = !groups || groups->HasResult();
     mirror::Omissions omissions{.topics = topics.ListOmissions(), .groups = {}};
     if (groups) groups->AddOmissions(omissions);
+    notices.SayOnce(omissions);
+    // Before the groups are read, a report would wipe the faults that a former process has found.
+    if (!knows_groups) return false;
     ReportOmissions(setup.target, ProcessId(setup, options.mirror), std::move(omissions), notices);
+    return true;
   };
-  report({});
+  topics.ReportStops({});
+  bool is_report_due = !try_report();
   std::map<std::pair<int32_t, int>, mirror::CopyLane> lanes;
   int64_t follow_at_us = NowUs() + kFollowTopicsEveryUs;
   do {
@@ -195,11 +199,13 @@ Status RunMirror(const Context& context, const RunOptions& options) {
       const Status followed = topics.FollowTopics();
       if (stop.requested()) break;
       notices.Say("topics", followed.ok() ? "" : followed.error().message + "; trying again");
-      report(followed);
+      topics.ReportStops(followed);
+      is_report_due = true;
       follow_at_us = NowUs() + kFollowTopicsEveryUs;
     } else if (table.TakeWishForLeaders()) {
       std::ignore = topics.FollowLeaders();  // what lasts is told by the next FollowTopics
     }
+    if (is_report_due && try_report()) is_report_due = false;
     if (!screen.has_caught_up() && !topics.has_more()) screen.ShowFirstCopy(table.News());
   } while (stop.Pause(kMirrorTickUs));
   return {};

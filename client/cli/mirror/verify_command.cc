@@ -13,7 +13,8 @@
 namespace jangada::client {
 namespace {
 
-/// A mirroring process reports every 5 s, and may first have to find another node.
+constexpr int64_t kReportIntervalMs = 5'000;
+/// A mirroring process may first have to find another node.
 constexpr int64_t kReportPatienceUs = 20'000'000;
 constexpr int64_t kLookForReportEveryUs = 500'000;
 
@@ -113,14 +114,14 @@ Status CompareSettings(const mirror::Target& target, mirror::Source& source,
   return {};
 }
 
-bool HasRecentReport(const v1::DescribeMirrorsResponse& mirrors) {
-  return std::ranges::any_of(mirrors.processes(), [](const v1::MirrorProcess& one) {
-    return one.silent_ms() <= server::kMirrorSilentMs;
+bool HasReportWithin(int64_t age_ms, const v1::DescribeMirrorsResponse& mirrors) {
+  return std::ranges::any_of(mirrors.processes(), [age_ms](const v1::MirrorProcess& one) {
+    return one.silent_ms() <= age_ms;
   });
 }
 
-/// A report is lost with the node that held it. While a process may be running, this waits for its
-/// next one.
+/// A report is lost with the node that held it, and another node may still have an older one. While
+/// a process may be running, this waits for its next report.
 Status AwaitReport(const MirrorSetup& setup, int64_t patience_us,
                    v1::DescribeMirrorsResponse& mirrors) {
   const auto may_be_followed = [](const mirror::MirroredTopic& topic) {
@@ -128,8 +129,8 @@ Status AwaitReport(const MirrorSetup& setup, int64_t patience_us,
   };
   const mirror::Stop never;
   const int64_t until_us = NowUs() + patience_us;
-  while (!HasRecentReport(mirrors) && std::ranges::any_of(mirrors.topics(), may_be_followed) &&
-         NowUs() < until_us) {
+  while (!HasReportWithin(kReportIntervalMs, mirrors) &&
+         std::ranges::any_of(mirrors.topics(), may_be_followed) && NowUs() < until_us) {
     never.Pause(kLookForReportEveryUs);
     TRY_ASSIGN(mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
   }
@@ -142,7 +143,7 @@ void AddOmissions(const v1::DescribeMirrorsResponse& mirrors, VerifyReport& repo
     std::vector<std::string>& lines = one.is_fault ? report.differences : report.notes;
     if (std::ranges::count(lines, one.text) == 0) lines.push_back(one.text);
   }
-  if (!HasRecentReport(mirrors))
+  if (!HasReportWithin(server::kMirrorSilentMs, mirrors))
     report.notes.emplace_back(
         "the groups are not checked, because no mirroring process reports on them");
 }
@@ -179,7 +180,9 @@ Status PrintVerified(const Context& context, const VerifyReport& report) {
 }
 
 Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
-  TRY_ASSIGN(const MirrorSetup setup, MirrorSetup::Make(context, options));
+  TRY_ASSIGN(MirrorSetup setup, MirrorSetup::Make(context, options));
+  if (context.timeout_given)
+    setup.source.timeout_ms = std::min(setup.source.timeout_ms, context.timeout_ms);
   const mirror::Stop never;
   mirror::Source source(setup.source, never.requested());
   TRY_ASSIGN(auto mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
