@@ -17,7 +17,7 @@
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-readonly FAST_MINUTES=9 SLOW_MINUTES=30  # as in README.md
+readonly FAST_MINUTES=9 SLOW_MINUTES=36  # as in README.md
 
 case "${1:-}" in
   -h | --help) print_help; exit 0 ;;
