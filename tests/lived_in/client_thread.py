@@ -7,6 +7,8 @@ import traceback
 from collections.abc import Callable
 from typing import Generic, Protocol, TypeVar
 
+from tests.fixture.abandon import describe_clients
+
 PATIENCE = 90  # seconds; only a failure takes so long
 PAUSE_SECONDS = 0.15  # between two steps
 
@@ -69,7 +71,7 @@ class ClientThread(Generic[C]):
     def _whereabouts(self) -> str:
         frame = sys._current_frames().get(self._thread and self._thread.ident or 0)
         stack = traceback.format_stack(frame, limit=4) if frame else []
-        return "".join(["it is at\n", *stack, "its last failures:\n", *self.failures[-3:]])
+        return "".join(["it is at\n", *stack, "its last failures:\n", *self.failures[-3:], describe_clients()])
 
     def _run(self) -> None:
         while not self._stopping.wait(PAUSE_SECONDS):

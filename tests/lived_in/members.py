@@ -1,6 +1,7 @@
 """Members of consumer groups, of both APIs. They note what they receive and commit in the group's receipts.
 
 A commit may fail while the group rebalances or its coordinator is away; the next one makes up for it.
+A consumer of librdkafka whose threads deadlock is replaced: see tests/fixture/abandon.py.
 """
 
 import contextlib
@@ -12,6 +13,7 @@ from typing import Any
 import confluent_kafka
 import jangada
 
+from tests.fixture.abandon import call_unless_deadlocked
 from tests.lived_in.comparison import Receipts
 from tests.lived_in.connection import Connection
 from tests.lived_in.history import Record
@@ -36,7 +38,16 @@ def poll_kafka(consumer: confluent_kafka.Consumer, replace: Callable[[], None]) 
         if "Failed to fetch committed offset" in message.error().str():
             replace()
             return None
+    if message is None:
+        _await_main_thread(consumer)
     return message
+
+
+def _await_main_thread(consumer: confluent_kafka.Consumer) -> None:
+    """Blocks if the library's main thread is deadlocked, so that the deadlock is seen. A poll may just find nothing,
+    and some other calls would block with the interpreter's lock held. An empty commit is refused without a request."""
+    with contextlib.suppress(confluent_kafka.KafkaException):
+        consumer.commit(offsets=[], asynchronous=False)
 
 
 def close_kafka(consumer: confluent_kafka.Consumer) -> None:
@@ -59,12 +70,12 @@ class KafkaMember:
         self._join()
 
     def _join(self) -> None:
+        self._uncommitted.clear()
         self._consumer = self._new_consumer()
         self._consumer.subscribe(self._topics, on_assign=self._on_assign, on_revoke=self._on_revoke)
 
     def _replace(self) -> None:
         close_kafka(self._consumer)
-        self._uncommitted.clear()
         self._join()
 
     def _on_assign(self, _: object, partitions: list[confluent_kafka.TopicPartition]) -> None:
@@ -76,13 +87,24 @@ class KafkaMember:
             self._uncommitted.pop((one.topic, one.partition), None)
 
     def read(self) -> None:
+        if not call_unless_deadlocked(self._read):
+            self._join()
+
+    def flush(self) -> None:
+        if not call_unless_deadlocked(self._commit):
+            self._join()
+
+    def close(self) -> None:
+        call_unless_deadlocked(lambda: close_kafka(self._consumer))
+
+    def _read(self) -> None:
         while (message := poll_kafka(self._consumer, self._replace)) is not None:
             record = from_kafka(message)
             self._receipts.receive(self._name, record)
             self._uncommitted[record.topic, record.partition] = record
-        self.flush()
+        self._commit()
 
-    def flush(self) -> None:
+    def _commit(self) -> None:
         if not (records := list(self._uncommitted.values())):
             return
         offsets = [confluent_kafka.TopicPartition(one.topic, one.partition, one.offset + 1) for one in records]
@@ -90,9 +112,6 @@ class KafkaMember:
             if not any(one.error for one in self._consumer.commit(offsets=offsets, asynchronous=False)):
                 self._receipts.commit(records)
                 self._uncommitted.clear()
-
-    def close(self) -> None:
-        close_kafka(self._consumer)
 
 
 class PythonMember:

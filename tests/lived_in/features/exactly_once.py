@@ -5,7 +5,7 @@ import contextlib
 
 import confluent_kafka
 
-from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon, send_offsets_or_abandon
+from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon, call_unless_deadlocked, send_offsets_or_abandon
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE, ClientThread
 from tests.lived_in.connection import Connection
@@ -45,6 +45,10 @@ class Invoicer:
         self._join()
 
     def step(self) -> None:
+        if not call_unless_deadlocked(self._step):
+            self._join()
+
+    def _step(self) -> None:
         self._orders.clear()
         while (message := poll_kafka(self._consumer, self._replace)) is not None:
             self._orders.append(message)
@@ -76,7 +80,7 @@ class Invoicer:
 
     def close(self) -> None:
         call_or_abandon(lambda: delattr(self, "_producer"), CLOSE_SECONDS)
-        close_kafka(self._consumer)
+        call_unless_deadlocked(lambda: close_kafka(self._consumer))
 
 
 class ExactlyOnce(Feature):
