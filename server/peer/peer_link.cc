@@ -172,10 +172,9 @@ void PeerLink::OnReply(ConnectionClass kind, uint64_t attempt, const v1::PeerHel
   }
   connection.refused = true;
   // Whichever connection hears of it first: the sink is told next, and may ask at once.
-  if ((kind == ConnectionClass::kControl || first_dial_) && reply.refusal().empty()) {
-    SetUnavailable(judged.error().message);
-  } else if (first_dial_) {
-    SetUnavailable("");  // the peer refuses questions too, and so tells who asks why
+  if (kind == ConnectionClass::kControl || first_dial_) {
+    // A peer that refused us refuses questions too, and so tells who asks why.
+    SetUnavailable(reply.refusal().empty() ? judged.error().message : "");
   }
   NoteRefusal(judged.error(), connection.dialed);
   // A peer that refused us ends the stream itself; one that we refuse is told why, and should it

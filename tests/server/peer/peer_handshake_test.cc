@@ -84,6 +84,21 @@ TEST(PeerHandshakeTest, WipedDiskIsRefusedWithTheSentenceAndHearsItFromBothStrea
   EXPECT_TRUE(a.sink.seen().connected.empty());
 }
 
+/// A removed node ends only when a question of its own is refused.
+TEST(PeerHandshakeTest, APeerThatWasDownAndNowRefusesUsTellsWhoAsksWhy) {
+  TestNode a(1), b(2);
+  a.transport->SetPeers({{b.id, {b.endpoint}}});
+  ASSERT_TRUE(a.sink.WaitForConnected(b.id));
+  b.transport.reset();
+  ASSERT_TRUE(a.sink.WaitForRefused(b.id));
+  b.sink.SetCheck(WantDisksOf({}));
+  b.Restart(IdentityOf(2));
+  ASSERT_TRUE(WaitForRefusal(a));
+  const Result<Bytes> answer = a.Ask(b.id, "register", "");
+  ASSERT_FALSE(answer.ok());
+  EXPECT_EQ(answer.error().code, ErrorCode::kPermissionDenied) << answer.error();
+}
+
 TEST(PeerHandshakeTest, RefusalIsToldOnceWhileItsReasonStays) {
   TestNode a(1), b(2);
   a.sink.SetCheck(WantDisksOf({}));
