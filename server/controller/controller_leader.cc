@@ -382,7 +382,11 @@ std::optional<record::Body> ControllerLeader::NextTask() {
       return record::ChangeReplicas{std::move(changes)};
     }
     const bool is_member = Contains(membership.voters, id) || Contains(membership.learners, id);
-    if (is_final && !is_member && !HoldsPartitions(metadata(), id)) {
+    // Nobody talks to a node that is forgotten. So it must hear first that it holds nothing, or it
+    // would never end. The group keeps it as a peer until then, for a limited time.
+    const bool is_being_told = context_.liveness.IsLive(id, context_.executor.NowUs()) &&
+                               std::ranges::count(status.peers, id, &raft::PeerStatus::node) > 0;
+    if (is_final && !is_member && !is_being_told && !HoldsPartitions(metadata(), id)) {
       log::Info("removed node={}", id.value());
       return record::ForgetNode{id};
     }

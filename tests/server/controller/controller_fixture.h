@@ -25,6 +25,7 @@ class SharedLog {
   raft::Membership membership;
   std::map<NodeId, ControllerMachine*> machines;  // of nodes that are up
   std::set<NodeId> cut_off;       // hear of nothing that comes after they left the membership
+  std::set<NodeId> uninformed;    // left the membership, and the leader is still telling them so
   std::optional<NodeId> deposed;  // was replaced, and does not know it yet
   bool lose_fates = false;        // appended, but the proposer is told kTimeout
   bool keeps_members = false;     // no change of the membership gets through
@@ -79,6 +80,7 @@ class FakeGroup final : public ControllerGroup {
     for (const NodeId node : log_.membership.Members()) {
       status.peers.push_back({node, log_.last, true, true, false});
     }
+    for (const NodeId node : log_.uninformed) status.peers.push_back({node, 0, true, true, false});
     return status;
   }
   void ProposeMembership(const raft::MembershipTarget& target, Callback<Status> done) override {

@@ -191,6 +191,28 @@ TEST_F(ControllerTest, ARemovedNodeStaysAsLongAsTheControllerMayNeedItsVote) {
   EXPECT_TRUE(node(3).refused.has_value());
 }
 
+TEST_F(ControllerTest, ARemovedNodeIsForgottenOnlyOnceItHasHeardOfItsRemoval) {
+  BootThree();
+  log_.uninformed.insert(NodeId(3));
+  node(1).controller->RemoveNode(NodeId(3), [](const Status&) {});
+  RunForSeconds(3);
+  ASSERT_EQ(log_.membership.Members(), Nodes({1, 2}));
+  EXPECT_NE(node(1).metadata->FindNode(NodeId(3)), nullptr) << "nobody would tell it any more";
+  log_.uninformed.clear();
+  RunForSeconds(1);
+  EXPECT_EQ(node(1).metadata->FindNode(NodeId(3)), nullptr);
+}
+
+TEST_F(ControllerTest, ARemovedNodeThatIsDownNeedNotHearOfItsRemoval) {
+  BootThree();
+  node(3).TakeDown();
+  RunForSeconds(5);
+  log_.uninformed.insert(NodeId(3));
+  node(1).controller->RemoveNode(NodeId(3), [](const Status&) {});
+  RunForSeconds(1);
+  EXPECT_EQ(node(1).metadata->FindNode(NodeId(3)), nullptr);
+}
+
 TEST_F(ControllerTest, ARemovedLeaderServesBetweenTransfersThatFail) {
   BootThree();
   log_.keeps_leader = true;
