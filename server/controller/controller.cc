@@ -215,6 +215,7 @@ void Controller::Impl::PostMaintenance() {
 void Controller::Impl::ArmMaintenance() {
   maintenance_timer = After(options.maintenance_us, [](Impl& self) {
     self.leader->DoMaintenance(/*news=*/false);
+    self.EndIfForgotten();
     self.ArmMaintenance();
   });
 }

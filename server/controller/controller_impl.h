@@ -56,7 +56,7 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   uint64_t current_from = 0;  // the version that this node's registration is in
   std::atomic<bool> current = false;
   uint64_t replay_until = std::numeric_limits<uint64_t>::max();  // until Start: nothing is current
-  bool asks_forgotten = false;  // whether it may end: removed, it holds nothing any more
+  bool asks_forgotten = false;  // whether it was removed, and so may end
   bool forgotten = false;       // it may, as far as was said last
   bool stopped = false;
 
@@ -90,8 +90,9 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   void RegisterIfOutdated();
   void NoteVersion();
   bool HoldsNothing() const;
+  bool HearsNobody() const;
   void EndIfForgotten();
-  void EndForgotten();
+  void EndForgotten(const std::string& refusal);
 
   void PostMaintenance();
   void ArmMaintenance();

@@ -29,6 +29,12 @@ auto WhereIs(const NodeInfo& node) {
   return std::tie(node.rack, node.peer, node.grpc, node.kafka, node.http, node.kafka_listeners);
 }
 
+/// Peers refuse with one code for many reasons, such as a folder of another cluster. Only the
+/// sentence of AdmitPeer, which all releases share, tells that this node is not known.
+bool SaysNoMember(const Answer& refusal) {
+  return refusal.message.find(" is not a member of this cluster") != std::string::npos;
+}
+
 }  // namespace
 
 /// Until the cluster has it, or refuses it for good: that ends the process.
@@ -86,24 +92,37 @@ bool Controller::Impl::HoldsNothing() const {
          metadata->version >= replay_until && !HoldsPartitions(*metadata, self);
 }
 
+/// So it is for a node that was forgotten while it was frozen or cut off.
+bool Controller::Impl::HearsNobody() const {
+  return registered && metadata->nodes.size() > 1 && context.liveness.LiveNodes(Now()).size() == 1;
+}
+
 /// It may end when it is no member of group 0 any more, which its own log may never tell it. The
 /// controller forgets it then and refuses to register it; before, group 0 may need its vote. It
 /// ends when that is said a second time: meanwhile it may have been added again.
 void Controller::Impl::EndIfForgotten() {
-  if (asks_forgotten || !HoldsNothing()) return;
+  if (asks_forgotten) return;
+  if (!HoldsNothing() && !HearsNobody()) {
+    forgotten = false;
+    return;
+  }
   asks_forgotten = true;
   client->Submit(Registration(), kForgottenPatienceUs, [this](const Answer& answer) {
-    const bool before = std::exchange(forgotten, answer.error == ErrorCode::kPermissionDenied);
-    if (forgotten && before) return EndForgotten();
+    const bool refused = answer.error == ErrorCode::kPermissionDenied &&
+                         (HoldsNothing() || (HearsNobody() && SaysNoMember(answer)));
+    if (refused && forgotten) return EndForgotten(answer.message);
+    if (refused || !answer.error) forgotten = refused;  // other errors say nothing either way
     if (forgotten) CheckWaiting();
-    After(forgotten ? kForgottenGraceUs : kAskForgottenUs, [](Impl& self) {
+    After(refused ? kForgottenGraceUs : kAskForgottenUs, [](Impl& self) {
       self.asks_forgotten = false;
       self.EndIfForgotten();
     });
   });
 }
 
-void Controller::Impl::EndForgotten() {
+/// Only the node's own metadata proves that its data is not needed: who refused it may lag.
+void Controller::Impl::EndForgotten(const std::string& refusal) {
+  if (!HoldsNothing()) return context.host.OnRefused({ErrorCode::kPermissionDenied, refusal});
   const std::string name = "node " + std::to_string(options.self.id.value());
   context.host.OnRefused(
       {ErrorCode::kPermissionDenied, name + " was removed from the cluster and holds nothing any "

@@ -213,6 +213,69 @@ TEST_F(ControllerTest, ARemovedNodeThatIsDownNeedNotHearOfItsRemoval) {
   EXPECT_EQ(node(1).metadata->FindNode(NodeId(3)), nullptr);
 }
 
+/// Node 3 hears nothing any more, and the others answer its questions with `refusal`.
+class ShutOutNodeTest : public ControllerTest {
+ protected:
+  void ShutOutNode3(std::function<Error()> refusal) {
+    log_.machines.erase(NodeId(3));
+    for (const int id : {1, 2}) {
+      network_.SetHandler(NodeId(id),
+                          [refusal](NodeId, const PeerCall&, auto reply) { reply(refusal()); });
+    }
+  }
+  /// What node 1 says to node 3, if it has `metadata` and belongs to `cluster`.
+  Error RefusalBy(const ClusterMetadata& metadata, const Uuid& cluster) {
+    PeerIdentity peer;
+    peer.node = NodeId(3);
+    peer.disk_id = DiskOf(3);
+    peer.cluster_id = metadata.cluster_id;
+    peer.feature_level = metadata.feature_level;
+    return AdmitPeer({NodeId(1), DiskOf(1), {}, cluster}, &metadata, peer).error();
+  }
+  Error NoMember() {
+    ClusterMetadata metadata = *node(1).metadata;
+    metadata.nodes.erase(NodeId(3));
+    return RefusalBy(metadata, metadata.cluster_id);
+  }
+  void RunUnheard(int seconds) { executor_.RunFor(seconds * kSecond); }
+};
+
+TEST_F(ShutOutNodeTest, ANodeThatNeverHeardOfItsRemovalEndsWithTheRefusal) {
+  BootThree();
+  ShutOutNode3([&] { return NoMember(); });
+  RunUnheard(15);
+  ASSERT_TRUE(node(3).refused.has_value());
+  EXPECT_EQ(node(3).refused->message, NoMember().message) << "and no advice to delete its data";
+}
+
+TEST_F(ShutOutNodeTest, AQuestionThatIsLostDoesNotUndoTheRefusalBeforeIt) {
+  BootThree();
+  bool refuses = true;
+  ShutOutNode3([&] { return refuses ? NoMember() : Error{ErrorCode::kTimeout, "no answer"}; });
+  RunUnheard(7);
+  refuses = false;
+  RunUnheard(10);
+  ASSERT_FALSE(node(3).refused.has_value());
+  refuses = true;
+  RunUnheard(5);
+  EXPECT_TRUE(node(3).refused.has_value());
+}
+
+TEST_F(ShutOutNodeTest, ARunningNodeOutlastsPeersOfAnotherCluster) {
+  BootThree();
+  ShutOutNode3([&] { return RefusalBy(*node(1).metadata, MakeUuid(99)); });
+  RunUnheard(60);
+  EXPECT_FALSE(node(3).refused.has_value()) << *node(3).refused;
+}
+
+TEST_F(ShutOutNodeTest, ANodeThatSomePeersTalkToOutlastsOneThatDoesNotKnowItYet) {
+  BootThree();
+  ShutOutNode3([&] { return NoMember(); });
+  RunUnheard(7);
+  RunForSeconds(60);
+  EXPECT_FALSE(node(3).refused.has_value()) << *node(3).refused;
+}
+
 TEST_F(ControllerTest, ARemovedLeaderServesBetweenTransfersThatFail) {
   BootThree();
   log_.keeps_leader = true;
