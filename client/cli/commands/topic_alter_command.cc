@@ -18,6 +18,9 @@ namespace {
 
 using Words = std::vector<std::string>;
 
+/// The nodes refuse more too, but only after the settings and the replicas have changed.
+constexpr int32_t kMaxTopicPartitions = 10'000;
+
 struct AlterOptions {
   Words topics;
   bool all = false;
@@ -40,6 +43,11 @@ Status CheckOptions(const AlterOptions& options) {
   }
   if (!only_replicas && (options.all || options.topics.size() > 1)) {
     return refuse("only --replicas changes for several topics at once; name one topic");
+  }
+  if (options.partitions > kMaxTopicPartitions) {
+    return Error{ErrorCode::kInvalidArgument, "a topic can have at most " +
+                                                  std::to_string(kMaxTopicPartitions) +
+                                                  " partitions: give a smaller number"};
   }
   return {};
 }
