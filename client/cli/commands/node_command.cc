@@ -82,10 +82,10 @@ Command RemoveRow() {
       .about = "Remove a node from the cluster permanently",
       .more =
           "Its replicas move to other nodes that can take them, and the command waits until that "
-          "is done, or --timeout is over (60s, unless given); the removal then continues. Its data "
-          "directory can't rejoin under any id. Removing a node that is down purges the deleted "
-          "topics that have no majority without it. Asks first on a terminal; --yes answers "
-          "beforehand.",
+          "is done, or --timeout is over (60s, unless given); the removal then continues. The node "
+          "is refused from then on, unless its id is added again. Removing a node that is down "
+          "purges the deleted topics that have no majority without it. Asks first on a terminal; "
+          "--yes answers beforehand.",
       .arguments = {NodeArgument(node.get())},
       .examples = {{"Remove node 3", "jangada node remove 3"}},
       .json = R"({"node": "integer", "state": "string"})",
