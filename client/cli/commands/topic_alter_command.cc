@@ -8,6 +8,7 @@
 #include "client/cli/commands/balance_command.h"
 #include "client/cli/commands/erasing_changes.h"
 #include "client/cli/context.h"
+#include "client/cli/input/internal_topics.h"
 #include "client/cli/input/setting_units.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/maintenance_json.h"
@@ -58,6 +59,10 @@ Result<ReplicaChange> PrepareNumbers(const Context& context, const AlterOptions&
   if (options.partitions == 0 && options.replicas == 0) return ReplicaChange{};
   TRY_ASSIGN(TopicsView view, context.client.DescribeTopics(options.topics, context.timeout_ms));
   TopicView& topic = view.topics.at(0);
+  if (options.partitions > 0 && (topic.is_mirror || IsInternalTopic(topic.name))) {
+    // The node refuses this, and says why.
+    TRY(context.client.CreatePartitions(topic.name, options.partitions, context.timeout_ms));
+  }
   if (options.partitions > 0 && options.partitions <= std::ssize(topic.partitions)) {
     return Error{ErrorCode::kInvalidArgument,
                  "topic '" + topic.name + "' has " +

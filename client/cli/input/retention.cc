@@ -4,6 +4,7 @@
 #include <cmath>
 #include <vector>
 
+#include "client/cli/input/internal_topics.h"
 #include "client/cli/parser/values.h"
 
 namespace jangada::client {
@@ -34,9 +35,7 @@ Retention RetentionOf(const Configs& configs) {
 }
 
 std::optional<Retention> RetentionInEffect(const TopicView& topic) {
-  const bool is_internal =
-      topic.name == "__consumer_offsets" || topic.name == "__transaction_state";
-  if (topic.configs_hidden || topic.is_mirror || is_internal) return std::nullopt;
+  if (topic.configs_hidden || topic.is_mirror || IsInternalTopic(topic.name)) return std::nullopt;
   const Retention limits = RetentionOf(topic.configs);
   return Retention{.ms = std::max<int64_t>(limits.ms, -1),
                    .bytes = std::max<int64_t>(limits.bytes, -1)};

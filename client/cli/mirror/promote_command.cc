@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "base/invalid.h"
+#include "client/cli/input/internal_topics.h"
 #include "client/cli/mirror/cut_over.h"
 #include "client/cli/mirror/failover_losses.h"
 #include "client/cli/output/json_values.h"
@@ -60,9 +61,8 @@ Status DemoteTopics(const Context& context, const MirrorOptions& options) {
   TRY_ASSIGN(const std::vector<TopicEntry> all, context.client.ListTopics(context.timeout_ms));
   std::vector<std::string> names;
   for (const TopicEntry& topic : all) {
-    const bool is_internal =
-        topic.name == "__consumer_offsets" || topic.name == "__transaction_state";
-    if (!is_internal && setup.topics.Matches(topic.name)) names.push_back(topic.name);
+    if (IsInternalTopic(topic.name)) continue;
+    if (setup.topics.Matches(topic.name)) names.push_back(topic.name);
   }
   if (names.empty()) return NoneMatches("topic", options);
   const std::string what = Counted(std::ssize(names), "topic");
