@@ -128,6 +128,24 @@ class ShrinkTest(ClusterTest):
             self.assertEqual(self.json("topic describe t")["replicas"], 3)
         self.ask("topic alter t --reset min.insync.replicas --replicas 1")
 
+    def test_an_internal_topic_keeps_its_replicas_when_more_partitions_are_refused(self) -> None:
+        self.begin(3)
+        self.ask("topic create t")
+        self.ask("produce t", data="one\n")
+        self.ask("consume t --group g --from beginning --count 1")
+        self.assertIn("cannot be increased", self.ask("topic alter __consumer_offsets --replicas 2 --partitions 99", 5))
+        self.assertEqual(self.json("topic describe __consumer_offsets")["replicas"], 3)
+
+    def test_a_node_that_was_frozen_during_its_removal_exits(self) -> None:
+        self.begin(3)
+        self.ask("topic create t --partitions 3")
+        self.cluster.pause(3)
+        self.eventually(lambda: "DEAD" in self.cluster.run("cluster", "nodes", node=1, check=False), True)
+        self.cluster.run("node", "remove", "3", "--timeout", "60", node=1, timeout=90)
+        self.cluster.resume(3)
+        self.assertEqual(self.cluster.members[3].wait(120), 1)
+        self.assertIn("node 3 is not a member of this cluster", self.cluster.members[3].last_lines(5))
+
     def test_a_change_waits_for_a_stopped_node_and_names_it(self) -> None:
         self.begin(3)
         self.ask("topic create t --assignment 1,3")
