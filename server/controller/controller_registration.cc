@@ -108,6 +108,7 @@ void Controller::Impl::EndIfForgotten() {
   }
   asks_forgotten = true;
   client->Submit(Registration(), kForgottenPatienceUs, [this](const Answer& answer) {
+    if (stopped) return;  // possibly by the destructor, on another thread
     const bool refused = answer.error == ErrorCode::kPermissionDenied &&
                          (HoldsNothing() || (HearsNobody() && SaysNoMember(answer)));
     if (refused && forgotten) return EndForgotten(answer.message);

@@ -261,6 +261,16 @@ TEST_F(ShutOutNodeTest, AQuestionThatIsLostDoesNotUndoTheRefusalBeforeIt) {
   EXPECT_TRUE(node(3).refused.has_value());
 }
 
+/// Its destructor may stop it on another thread, where the executor takes no timer.
+TEST_F(ShutOutNodeTest, AControllerThatIsStoppedWhileItAsksSetsNoTimer) {
+  BootThree();
+  ShutOutNode3([&] { return NoMember(); });
+  RunUnheard(4);
+  const Executor::TimerId before = executor_.After(0, [] {});
+  node(3).controller->Stop();
+  EXPECT_EQ(executor_.After(0, [] {}), before + 1);
+}
+
 TEST_F(ShutOutNodeTest, ARunningNodeOutlastsPeersOfAnotherCluster) {
   BootThree();
   ShutOutNode3([&] { return RefusalBy(*node(1).metadata, MakeUuid(99)); });
