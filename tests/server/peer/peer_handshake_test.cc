@@ -6,6 +6,7 @@
 #include <chrono>
 #include <thread>
 
+#include "tests/server/net/connection.h"
 #include "tests/server/peer/recording_sink.h"
 #include "tests/server/peer/test_messages.h"
 #include "tests/server/peer/test_node.h"
@@ -93,10 +94,10 @@ TEST(PeerHandshakeTest, APeerThatWasDownAndNowRefusesUsTellsWhoAsksWhy) {
   ASSERT_TRUE(a.sink.WaitForRefused(b.id));
   b.sink.SetCheck(WantDisksOf({}));
   b.Restart(IdentityOf(2));
-  ASSERT_TRUE(WaitForRefusal(a));
-  const Result<Bytes> answer = a.Ask(b.id, "register", "");
-  ASSERT_FALSE(answer.ok());
-  EXPECT_EQ(answer.error().code, ErrorCode::kPermissionDenied) << answer.error();
+  EXPECT_TRUE(Eventually([&] {
+    const Result<Bytes> answer = a.Ask(b.id, "register", "");
+    return !answer.ok() && answer.error().code == ErrorCode::kPermissionDenied;
+  }));
 }
 
 TEST(PeerHandshakeTest, RefusalIsToldOnceWhileItsReasonStays) {

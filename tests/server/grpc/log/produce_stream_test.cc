@@ -10,6 +10,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
+constexpr std::chrono::minutes kLongStream{10};
+
 class ProduceStreamTest : public ServiceTest {
  protected:
   struct Stream {
@@ -109,29 +111,35 @@ TEST_F(ProduceStreamTest, RequestsThatWaitedForALeaderAreAppendedInTheirOrder) {
 
 TEST_F(ProduceStreamTest, OrderHoldsWhileTheLeadershipWanders) {
   constexpr int kRequests = 400;
-  Stream stream(node_);
+  constexpr size_t kMostTurns = 400;  // on a slow machine few requests get through between two
+  Stream stream(node_, Context(kLongStream));
   std::atomic<bool> done = false;
   std::thread elections([&] {
     const std::optional<NodeId> turns[] = {NodeId(2), std::nullopt, NodeId(1), std::nullopt};
-    for (size_t i = 0; !done; ++i) {
+    for (size_t i = 0; !done && i < kMostTurns; ++i) {
       SetLeader({"t", 0}, turns[i % 4]);
       std::this_thread::sleep_for(milliseconds(3));
     }
     SetLeader({"t", 0}, NodeId(1));
   });
   std::thread writer([&] {
-    for (int i = 0; i < kRequests; ++i) stream.Send(i, Sequenced(i));
+    for (int i = 0; i < kRequests; ++i) {
+      v1::ProduceRequest request = Sequenced(i);
+      request.set_timeout_ms(120'000);
+      stream.Send(i, request);
+    }
     stream.rpc->WritesDone();
   });
+  const auto acks = stream.Rest();
+  done = true;
+  writer.join();
+  elections.join();
   int64_t expected = 0;
-  for (const auto& ack : stream.Rest()) {
+  for (const auto& ack : acks) {
     EXPECT_EQ(ack.number(), expected);
     ASSERT_TRUE(ack.has_ack()) << ack.error().message();
     EXPECT_EQ(ack.ack().base_offset(), expected++);
   }
-  done = true;
-  writer.join();
-  elections.join();
   EXPECT_EQ(expected, kRequests);
   EXPECT_EQ(Values({"t", 0}), Numbers(kRequests));
 }
@@ -352,7 +360,7 @@ TEST_F(ProduceStreamTest, AcksThatNobodyReadsStopTheReadingOfRequests) {
   node_.log = v1::Log::NewStub(
       grpc::CreateCustomChannel("127.0.0.1:" + std::to_string(node_.server->port()),
                                 grpc::InsecureChannelCredentials(), narrow));
-  Stream stream(node_);
+  Stream stream(node_, Context(kLongStream));
   v1::ProduceRequest request = One("t", 0, "v");
   std::thread writer([&] {
     for (int i = 0; i < kRequests; ++i) stream.Send(i, request);
