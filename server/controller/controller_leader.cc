@@ -382,8 +382,8 @@ std::optional<record::Body> ControllerLeader::NextTask() {
       return record::ChangeReplicas{std::move(changes)};
     }
     const bool is_member = Contains(membership.voters, id) || Contains(membership.learners, id);
-    // Nobody talks to a node that is forgotten. So it must hear first that it holds nothing, or it
-    // would never end. The group keeps it as a peer until then, for a limited time.
+    // Nobody talks to a node that is forgotten. So it should hear first that it holds nothing:
+    // only then can it say that its data may go. The group keeps it as a peer for a limited time.
     const bool is_being_told = context_.liveness.IsLive(id, context_.executor.NowUs()) &&
                                std::ranges::count(status.peers, id, &raft::PeerStatus::node) > 0;
     if (is_final && !is_member && !is_being_told && !HoldsPartitions(metadata(), id)) {

@@ -92,7 +92,7 @@ bool Controller::Impl::HoldsNothing() const {
          metadata->version >= replay_until && !HoldsPartitions(*metadata, self);
 }
 
-/// So it is for a node that was forgotten while it was frozen or cut off.
+/// A node that was forgotten while it was frozen or cut off hears from no other node any more.
 bool Controller::Impl::HearsNobody() const {
   return registered && metadata->nodes.size() > 1 && context.liveness.LiveNodes(Now()).size() == 1;
 }
