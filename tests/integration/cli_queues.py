@@ -62,6 +62,7 @@ class QueueCommandsTest(CliTest):
         self.table("queue alter", jobs, "--set", f"{COPY}=false", "--set", "share.retry.backoff.ms=2s")
         self.assertEqual(self.json("queue alter", jobs, "--dead-letters", letters)[0]["set"], {LETTERS: letters})
         self.refused(2, "has no setting 'colour'", "queue", "alter", jobs, "--set", "colour=red")
+        self.refused(2, "has no setting 'colour'", "queue", "alter", jobs, "--reset", "colour")
         self.assertRegex(self.table("queue describe", jobs), rf"(?s){jobs} +0 +0 +5 +5 +0 +0 +0 .*backoff.ms +2000")
 
         self.assertEqual(self.work(jobs, "--count", "2", "--format", "%o\\n"), ["0", "1"])

@@ -105,10 +105,24 @@ void ServeDescribeTopics(UnaryCall* call, const v1::DescribeTopicsRequest* reque
       });
 }
 
+/// To reset a misspelt name would look like a success. What the topic has stored can always go.
+Status CheckResetNames(const ClusterMetadata& metadata,
+                       const v1::AlterTopicConfigsRequest& request) {
+  const auto topic = metadata.FindTopic(request.topic());
+  const std::vector<TopicConfigRow> known = DescribeTopicConfig({});
+  for (const std::string& name : request.reset()) {
+    if (topic != nullptr && topic->configs.contains(name)) continue;
+    if (std::ranges::count(known, name, &TopicConfigRow::name) > 0) continue;
+    return ValidateTopicConfig(name, "");  // its error lists the names
+  }
+  return {};
+}
+
 void ServeAlterTopicConfigs(UnaryCall* call, const v1::AlterTopicConfigsRequest* request,
                             v1::AlterTopicConfigsResponse*) {
   auto changes = ConfigChangesFrom(*request);
   if (!changes.ok()) return call->Fail(changes.error());
+  if (!call->Passes(CheckResetNames(*call->broker().metadata(), *request))) return;
   call->broker().AlterTopicConfigs(request->topic(), std::move(*changes), AnswerTo(call));
 }
 

@@ -7,6 +7,7 @@
 #include "base/invalid.h"
 #include "server/broker/queue_messages.h"
 #include "server/broker/requester.h"
+#include "server/cluster/queue_config.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/queue_leaders.h"
 #include "server/grpc/queues/leader_service.h"
@@ -77,7 +78,13 @@ void ServeAlterQueue(UnaryCall* call, const v1::AlterQueueRequest* request,
   if (request->set_size() + request->unset_size() > 100) {
     return call->Fail(Invalid("A queue has not so many settings."));
   }
-  for (const std::string& key : request->unset()) change.configs[key] = std::nullopt;
+  const std::vector<TopicConfigRow> known = DescribeQueueConfig({});
+  for (const std::string& key : request->unset()) {
+    if (std::ranges::count(known, key, &TopicConfigRow::name) == 0) {
+      return call->Fail(ParseQueueConfig({{key, ""}}).error());  // it lists the names
+    }
+    change.configs[key] = std::nullopt;
+  }
   for (const auto& [key, value] : request->set()) change.configs[key] = value;
   if (!request->dead_letter_topic().empty()) {
     change.configs[kDeadLetterTopicKey] = request->dead_letter_topic();
