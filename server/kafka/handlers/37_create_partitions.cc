@@ -33,6 +33,10 @@ void Check(const Broker& broker, const TopicToGrow& asked, GrownTopic* answer) {
   if (topic == nullptr) {
     return Refuse(answer, Code::kUnknownTopicOrPartition, "there is no topic '" + asked.name + "'");
   }
+  if (topic->kind != TopicKind::kRecords) {
+    return Refuse(answer, Code::kInvalidTopic,
+                  "the partitions of the internal topic '" + asked.name + "' cannot be increased");
+  }
   if (topic->mirror.is_mirror()) {
     return Refuse(answer, Code::kPolicyViolation, MirrorRefuses(asked.name).message);
   }

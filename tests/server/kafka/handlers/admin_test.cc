@@ -196,6 +196,8 @@ TEST_F(KafkaAdmin, PartitionsAreAdded) {
   EXPECT_EQ(create("t", 3), Code::kInvalidPartitions);
   EXPECT_EQ(create("t", 100'000), Code::kInvalidPartitions);
   EXPECT_EQ(create("none", 5), Code::kUnknownTopicOrPartition);
+  cluster_.CreateGroupsTopic();
+  EXPECT_EQ(create(kGroupsTopic, 99, true), Code::kInvalidTopic);
   EXPECT_THAT(broker_.admin_calls(), ElementsAre("CreatePartitions t 5"));
 }
 
