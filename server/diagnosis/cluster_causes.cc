@@ -56,6 +56,26 @@ bool HasLostEntries(const std::string& topic, const Assessment& all) {
   });
 }
 
+bool CouldElect(const PartitionFacts& facts) { return !facts.led && facts.has_majority; }
+
+/// For partitions that have no leader although a majority of their replicas runs.
+std::string AdviceWithoutLeader(const std::string& topic, const Assessment& all) {
+  const std::string details = "; details: jangada topic describe ";
+  if (HasLostEntries(topic, all)) {
+    return "enough replicas run, but may need an entry of which none has a sound copy" + details +
+           topic;
+  }
+  // The reports name only the replicas that a partition moves to, and those may not vote yet.
+  const Selection moving = Select(all, [](const PartitionFacts& facts) {
+    return CouldElect(facts) && facts.partitions->moving();
+  });
+  if (moving.count > 0 && all.CountTakingPart() < all.nodes.size()) {
+    return "a moving partition may need its earlier replicas, so start the nodes that are down" +
+           details + moving.topic;
+  }
+  return "enough replicas run, so check the nodes for overload" + details + topic;
+}
+
 void FindElections(const Assessment& all, CauseList& causes) {
   const v1::NodeReport& view = all.view;
   // A node that is cut off does not hear of the leaders that there are.
@@ -67,20 +87,14 @@ void FindElections(const Assessment& all, CauseList& causes) {
                  .impact = "topics and nodes cannot be changed"},
                 "start the nodes that are down, and look for group=0 in the others' logs", causes);
   }
-  const Selection leaderless =
-      Select(all, [](const PartitionFacts& facts) { return !facts.led && facts.has_majority; });
+  const Selection leaderless = Select(all, CouldElect);
   if (leaderless.count == 0) return;
-  const char* advice = HasLostEntries(leaderless.topic, all)
-                           ? "but may need an entry of which none has a sound copy"
-                           : "so check the nodes for overload";
   AddElection({.kind = "no_leader",
                .what = Counted(leaderless.count, "{partition has|partitions have} had no leader"),
                .for_ms = AgeOf(view.has_leaderless_for_ms(), view.leaderless_for_ms(), all),
                .impact = "their clients wait",
                .partitions = leaderless.count},
-              std::string("enough replicas run, ") + advice + "; details: jangada topic describe " +
-                  leaderless.topic,
-              causes);
+              AdviceWithoutLeader(leaderless.topic, all), causes);
 }
 
 /// Whether another cause says why the node's replicas lag.
@@ -148,7 +162,10 @@ void FindChanges(const Assessment& all, CauseList& causes) {
     change.nodes.insert(id);
     change.what = "{nodes} {has|have} been leaving the cluster";
     change.for_ms = node.member->removing_for_ms();
-    change.impact = Counted(moving, "{partition is|partitions are} still moving");
+    const Selection also_without_leader =
+        Select(all, [](const PartitionFacts& facts) { return facts.partitions->moving(); });
+    change.impact =
+        Counted(also_without_leader.count, "{partition is|partitions are} still moving");
   }
   if (moving > 0 || !change.nodes.empty()) causes.Add(change);
 }

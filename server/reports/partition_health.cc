@@ -76,6 +76,20 @@ std::string Sentence(const std::vector<ReplicaVerdict>& problems) {
   return text;
 }
 
+/// The nodes that the partition is moving away from, and that are dead. They may still be voters.
+std::vector<ReplicaVerdict> DeadAndLeaving(const PartitionView& view,
+                                           const ClusterMetadata& metadata,
+                                           const std::map<NodeId, NodeView>& nodes) {
+  const auto topic = metadata.FindTopic(view.where.topic);
+  const auto number = static_cast<size_t>(view.where.partition);
+  if (topic == nullptr || number >= topic->partitions.size()) return {};
+  std::vector<ReplicaVerdict> dead;
+  for (const NodeId node : topic->partitions[number].leaving) {
+    if (!Known(nodes, node).live) dead.push_back({node, v1::REPLICA_NODE_DEAD});
+  }
+  return dead;
+}
+
 /// Empty: it has as many replicas as its topic is to have, and all of them are whole.
 std::string WhyShort(const PartitionView& view, const std::vector<ReplicaVerdict>& problems,
                      const ClusterMetadata& metadata) {
@@ -98,6 +112,7 @@ bool CanVote(v1::ReplicaCondition condition) {
 }
 
 std::string WhyWithoutLeader(const PartitionView& view, const PartitionVerdict& verdict,
+                             const ClusterMetadata& metadata,
                              const std::map<NodeId, NodeView>& nodes) {
   const size_t replicas = view.desired_replicas.size();
   const size_t needed = replicas / 2 + 1;
@@ -112,6 +127,10 @@ std::string WhyWithoutLeader(const PartitionView& view, const PartitionVerdict& 
       verdict.problems.empty() ? "" : " (besides, " + Sentence(verdict.problems) + ")";
   if (view.leader && Known(nodes, *view.leader).live) {
     return "Its leader, " + NodeName(*view.leader) + ", does not answer" + besides + ".";
+  }
+  if (const auto dead = DeadAndLeaving(view, metadata, nodes); !dead.empty()) {
+    return "No leader: it is still moving, and may need the votes of its earlier replicas, but " +
+           Sentence(dead) + besides + ".";
   }
   return "No leader: enough of its replicas live, so an election must be under way" + besides +
          "; ask again in a moment.";
@@ -137,7 +156,7 @@ PartitionVerdict JudgePartition(const PartitionView& view, const ClusterMetadata
   }
   if (!view.from_leader) {
     verdict.health = v1::PARTITION_WITHOUT_LEADER;
-    verdict.why = WhyWithoutLeader(view, verdict, nodes);
+    verdict.why = WhyWithoutLeader(view, verdict, metadata, nodes);
   } else if (leader_is_full) {
     verdict.health = v1::PARTITION_READ_ONLY;
     verdict.why = "Records are refused: " + Sentence(verdict.problems) + ".";

@@ -389,6 +389,17 @@ TEST_F(DiagnoseTest, AMoveLeavesTheClusterHealthy) {
   EXPECT_EQ(Causes(), "NOTICE node_leaving 2");
 }
 
+TEST_F(DiagnoseTest, AMoveWithoutALeaderPointsAtTheNodeThatIsDown) {
+  Partitions().set_moving(true);
+  Partitions().set_leader(0);
+  Report(1).set_leaderless_for_ms(kMinuteMs);
+  EXPECT_THAT(FirstLine(), HasSubstr("overload"));
+  Seen(1, 3).set_removing_for_ms(0);
+  Lose(3, v1::REACH_REFUSED);
+  EXPECT_THAT(FirstLine(), HasSubstr("may need its earlier replicas, so start the nodes"));
+  EXPECT_THAT(Ask().causes().rbegin()->text(), HasSubstr("1,014 partitions are still moving"));
+}
+
 TEST_F(DiagnoseTest, ANodeThatWasAddedIsNotAskedForAgain) {
   Partitions().mutable_replicas()->RemoveLast();
   EXPECT_EQ(Causes(), "WARNING too_few_nodes");

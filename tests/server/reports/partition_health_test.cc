@@ -152,6 +152,18 @@ TEST_F(PartitionHealthTest, WithAMajorityAnElectionMustBeUnderWay) {
          "1 is dead); ask again in a moment.");
 }
 
+TEST_F(PartitionHealthTest, ADeadNodeThatAPartitionWithoutALeaderIsLeavingIsNamed) {
+  auto topic = std::make_shared<TopicInfo>();
+  topic->partitions.emplace_back().leaving = {NodeId(4)};
+  metadata_.topics["t"] = topic;
+  LoseLeader();
+  Expect(v1::PARTITION_WITHOUT_LEADER,
+         "No leader: it is still moving, and may need the votes of its earlier replicas, but node "
+         "4 is dead.");
+  nodes_[NodeId(4)].live = true;
+  EXPECT_NE(Judge().why.find("an election must be under way"), std::string::npos) << Judge().why;
+}
+
 TEST_F(PartitionHealthTest, AFullDiskDoesNotHinderAnElection) {
   LoseLeader();
   for (auto& [id, node] : nodes_) node.condition.accepts_produce = false;
