@@ -15,10 +15,14 @@ constexpr int64_t kRetryUs = 50'000;
 /// Of one attempt of a request that may be repeated: the node asked may hang.
 constexpr int64_t kAttemptUs = 2'000'000;
 
-// In these three, nullopt is a read barrier.
+// In these four, nullopt is a read barrier.
 
 bool IsCreation(const std::optional<Request>& request) {
   return request && std::holds_alternative<request::CreateTopic>(*request);
+}
+
+bool IsRegistration(const std::optional<Request>& request) {
+  return request && std::holds_alternative<request::RegisterNode>(*request);
 }
 
 bool MayRepeat(const std::optional<Request>& request) {
@@ -165,10 +169,14 @@ void ControllerClient::OnReply(const PendingPtr& asked, NodeId from, const Resul
     return Finish(asked, request::Refusal(reply.error()));
   }
   if (!reply.ok()) {
+    if (reply.error().code == ErrorCode::kPermissionDenied) {
+      asked->shut_out_by.insert_or_assign(from, reply.error());
+    }
     OnAnswer(asked, NotReached(reply.error()));
     if (asked->done) asked->last_refusal = reply.error();
     return;
   }
+  asked->shut_out_by.erase(from);
   Result<Answer> answer =
       asked->request ? request::DecodeAnswer(reply->view()) : DecodeBarrierAnswer(reply->view());
   if (!answer.ok()) return OnAnswer(asked, request::Refusal(answer.error()));
@@ -199,6 +207,10 @@ void ControllerClient::OnDeadline(const PendingPtr& asked) {
         request::Refusal(
             {ErrorCode::kUnavailable,
              "other topics are still waiting to be created: nothing was changed, try again"}));
+  }
+  // A removed node also asks nodes that were removed with it, and those never refuse it.
+  if (IsRegistration(asked->request) && asked->shut_out_by.size() > peers_.size() / 2) {
+    return Finish(asked, request::Refusal(asked->shut_out_by.begin()->second));
   }
   if (asked->under_way) {
     return Finish(asked, request::Refusal({ErrorCode::kTimeout,

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,7 +35,8 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
 
   /// `done` once: the leader's answer; at the deadline kUnavailable if the request is surely not
   /// done (kPermissionDenied if the others did not even let this node connect), else kTimeout;
-  /// kShuttingDown after Stop.
+  /// kShuttingDown after Stop. A registration also gets kPermissionDenied if most nodes did not
+  /// let this one connect, whatever became of the attempts at the rest.
   void Submit(request::Request request, int64_t timeout_us, Callback<request::Answer> done);
   /// As Submit, for ControllerLeader::ReadBarrier. kUnsupportedVersion: the node that was asked
   /// runs an older program.
@@ -50,9 +52,10 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
     int64_t deadline_us = 0;
     Callback<request::Answer> done;
     Executor::TimerId deadline_timer = 0;
-    bool under_way = false;             // somebody may be acting on it
-    bool unknown_before = false;        // the fate of an earlier attempt is unknown
-    std::optional<Error> last_refusal;  // why it is not done yet
+    bool under_way = false;               // somebody may be acting on it
+    bool unknown_before = false;          // the fate of an earlier attempt is unknown
+    std::optional<Error> last_refusal;    // why it is not done yet
+    std::map<NodeId, Error> shut_out_by;  // who refused the connection, and has not answered since
     bool queued = false;
     std::list<std::shared_ptr<Pending>>::iterator place;  // in queued_, or else in pending_
   };

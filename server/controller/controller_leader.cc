@@ -183,7 +183,12 @@ Result<record::Body> ControllerLeader::Plan(const request::RemoveNode& request) 
       .live = live,
       .controller_voters = controller.voters,
       .has_leader = [this](GroupId group) { return context_.host.HasReadyLeader(group); }};
-  TRY(CheckRemoval(request.node, view));
+  if (const Status possible = CheckRemoval(request.node, view); !possible.ok()) {
+    const NodeInfo* known = metadata().FindNode(request.node);
+    if (known == nullptr || !known->removing) return possible.error();
+    return NotNow("the removal of " + Name(request.node) +
+                  " has begun, and goes on as soon as it can, but " + possible.error().message);
+  }
   std::vector<Uuid> purge = TrashBlockingRemoval(request.node, view);
   // With the node itself up, what is in the way is another node's outage, which may pass.
   if (!purge.empty() && std::ranges::find(live, request.node) != live.end()) {

@@ -3,6 +3,7 @@
 #include "controller_fixture.h"
 #include "gtest/gtest.h"
 #include "server/controller/bootstrap.h"
+#include "server/controller/controller_client.h"
 #include "server/controller/requests.h"
 
 namespace jangada::server {
@@ -341,6 +342,23 @@ TEST_F(ControllerTest, ADeadNodeWhoseOnlyReplicaHasNotMovedYetIsNotRemoved) {
   ASSERT_FALSE(refused.ok());
   EXPECT_NE(refused.error().message.find("t/0 is still moving away"), std::string::npos)
       << refused.error();
+  EXPECT_EQ(refused.error().message.find("has begun"), std::string::npos) << refused.error();
+}
+
+TEST_F(ControllerTest, ARemovalThatIsHeldUpSaysThatItHasBegun) {
+  BootThree();
+  server::CreateTopic request = Topic("t", 1, 1);
+  request.assignment = {Nodes({3})};
+  ASSERT_TRUE(CreateTopic(1, request).ok());
+  node(1).controller->RemoveNode(NodeId(3), [](const Status&) {});
+  RunForSeconds(1);
+  node(3).TakeDown();
+  ready_.clear();
+  RunForSeconds(5);
+  const Status held =
+      Wait([&](auto done) { node(1).controller->RemoveNode(NodeId(3), std::move(done)); });
+  ASSERT_FALSE(held.ok());
+  EXPECT_TRUE(held.error().message.starts_with("the removal of node 3 has begun")) << held.error();
 }
 
 TEST_F(ControllerTest, TopicsThatAreCreatedAtOnceStandOnDifferentNodes) {
@@ -401,6 +419,34 @@ TEST_F(ControllerTest, ANodeThatNobodyLetsInIsRefusedOnlyWhenThatLasts) {
   Boot(3);
   RunForSeconds(12);
   EXPECT_TRUE(node(3).refused.has_value());
+}
+
+/// A node registers at nodes 1 to 5 in turn. The first `refusing` shut it out; the rest are silent.
+class RegistrationAmongSilentNodesTest : public ControllerTest {
+ protected:
+  std::optional<ErrorCode> AnswerIfRefusedBy(int refusing) {
+    for (int id = 1; id <= 5; ++id) {
+      network_.SetHandler(NodeId(id), [this, id, refusing](NodeId, const PeerCall&, auto reply) {
+        if (id <= refusing) return reply(Error{ErrorCode::kPermissionDenied, "no member"});
+        executor_.After(2 * kSecond, [reply = std::move(reply)]() mutable {
+          reply(Error{ErrorCode::kTimeout, "no answer"});
+        });
+      });
+    }
+    FakeTransport transport(NodeId(6), network_);
+    const auto client =
+        std::make_shared<ControllerClient>(NodeId(6), Nodes({1, 2, 3, 4, 5}), executor_, transport);
+    std::optional<ErrorCode> code;
+    client->Submit(request::RegisterNode(), 10 * kSecond,
+                   [&code](const request::Answer& answer) { code = answer.error; });
+    executor_.RunFor(20 * kSecond);
+    return code;
+  }
+};
+
+TEST_F(RegistrationAmongSilentNodesTest, OnlyTheRefusalOfMostNodesCounts) {
+  EXPECT_EQ(AnswerIfRefusedBy(2), ErrorCode::kTimeout);
+  EXPECT_EQ(AnswerIfRefusedBy(3), ErrorCode::kPermissionDenied);
 }
 
 TEST_F(ControllerTest, ADeadNodeThatAPartitionCannotSpareIsNotRemoved) {
