@@ -476,9 +476,11 @@ void Node::RecordFailure(const Error& reason) {
   const auto saved = std::make_shared<std::promise<void>>();
   std::future<void> is_saved = saved->get_future();
   impl_->generations_thread.Post([impl = impl_.get(), saved, reason] {
+    // A node that the cluster refuses, as after its removal, has not crashed.
+    const bool is_refused = reason.code == ErrorCode::kPermissionDenied;
     // The disk may be why the node ends.
     (void)impl->folder->SaveNote(storage::DataFolder::kRunsFile,
-                                 impl->runs->EncodeFailed(reason.message));
+                                 is_refused ? "" : impl->runs->EncodeFailed(reason.message));
     saved->set_value();
   });
   is_saved.wait_for(std::chrono::seconds(1));
