@@ -126,6 +126,13 @@ class ShrinkTest(ClusterTest):
             self.ask(f"topic alter t --set retention.ms=123456789 {numbers}", 2)
             self.assertNotIn("123456789", self.ask("topic describe t -o json"))
             self.assertEqual(self.json("topic describe t")["replicas"], 3)
+        self.assertIn("unknown topic config", self.ask("topic alter t --reset retention.msec --replicas 2", 2))
+        self.ask("node drain 3")
+        self.eventually(lambda: all("drained" in self.cluster.run("cluster", "nodes", node=n) for n in (1, 2)), True)
+        self.ask("topic alter t --set retention.ms=123456789 --partitions 4", 5)
+        self.assertNotIn("123456789", self.ask("topic describe t -o json"))
+        self.ask("node undrain 3")
+        self.eventually(lambda: any("drained" in self.cluster.run("cluster", "nodes", node=n) for n in (1, 2)), False)
         self.ask("topic alter t --reset min.insync.replicas --replicas 1")
 
     def test_an_internal_topic_keeps_its_replicas_when_more_partitions_are_refused(self) -> None:
@@ -145,6 +152,19 @@ class ShrinkTest(ClusterTest):
         self.cluster.resume(3)
         self.assertEqual(self.cluster.members[3].wait(120), 1)
         self.assertIn("node 3 is not a member of this cluster", self.cluster.members[3].last_lines(5))
+
+    def test_the_exits_of_a_removed_node_are_no_crash_loop_once_it_is_back(self) -> None:
+        self.begin(3)
+        self.cluster.run("node", "remove", "3", "--timeout", "60", node=1, timeout=90)
+        removed = self.cluster.members[3]
+        self.assertEqual(removed.wait(120), 1)
+        for _ in range(2):
+            self.cluster.start(3, wait=False)
+            self.assertEqual(removed.wait(120), 1)
+        self.cluster.run("node", "add", "3", node=1)
+        self.cluster.start(3)
+        self.ask("wait --ready")
+        self.assertNotIn("crash loop", self.cluster.run("status", node=3, check=False))
 
     def test_a_change_waits_for_a_stopped_node_and_names_it(self) -> None:
         self.begin(3)

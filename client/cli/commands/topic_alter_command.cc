@@ -53,6 +53,15 @@ Status CheckOptions(const AlterOptions& options) {
   return {};
 }
 
+/// New partitions go only to nodes that are up and not drained.
+Status CheckNodesTakePartitions(const std::vector<NodeView>& nodes, int32_t replicas) {
+  const auto is_fit = [](const NodeView& node) { return node.live && !node.draining; };
+  if (std::ranges::count_if(nodes, is_fit) >= replicas) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               "new partitions need " + Counted(replicas, "node") +
+                   " up and not drained: start or undrain the others, or leave out --partitions"};
+}
+
 /// Finds what would refuse the new numbers, before the settings or the replicas have changed.
 Result<ReplicaChange> PrepareNumbers(const Context& context, const AlterOptions& options,
                                      const ConfigChanges& changes) {
@@ -68,6 +77,11 @@ Result<ReplicaChange> PrepareNumbers(const Context& context, const AlterOptions&
                  "topic '" + topic.name + "' has " +
                      Counted(std::ssize(topic.partitions), "partition") +
                      ": the new number must be greater"};
+  }
+  const bool changes_more = options.replicas > 0 || !changes.set.empty() || !changes.reset.empty();
+  if (options.partitions > 0 && changes_more) {
+    const int32_t replicas = options.replicas > 0 ? options.replicas : topic.replication_factor;
+    TRY(CheckNodesTakePartitions(view.nodes, replicas));
   }
   if (options.replicas == 0) return ReplicaChange{};
   for (const std::string& key : changes.reset) topic.configs.erase(key);
@@ -159,7 +173,9 @@ Command AlterTopicRow() {
           "reduced; when it rises, keys may belong to other partitions than before. With "
           "--replicas the command returns when every partition has so many, spread over racks and "
           "nodes; the topic serves throughout. Times and sizes take units, such as 7d or 1GiB. On "
-          "a terminal it asks before it drops replicas, and before a setting deletes records.",
+          "a terminal it asks before it drops replicas, and before a setting deletes records. "
+          "Settings, replicas and partitions change in that order. If the cluster refuses a later "
+          "step, as for a missing right, the earlier steps stay, and the error names them.",
       .arguments = {{.names = "TOPIC",
                      .target = &options->topics,
                      .help = "The topic's name; with --replicas alone, several may be named",
