@@ -1,6 +1,7 @@
 #include "server/controller/controller_client.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "server/controller/barrier_call.h"
@@ -63,9 +64,7 @@ ControllerClient::ControllerClient(NodeId self, std::vector<NodeId> first_peers,
     : self_(self),
       first_peers_(std::move(first_peers)),
       executor_(executor),
-      transport_(transport) {
-  SetNodes(ClusterMetadata());
-}
+      transport_(transport) {}
 
 void ControllerClient::Attach(ControllerGroup& group, ControllerLeader& leader) {
   group_ = &group;
@@ -73,11 +72,20 @@ void ControllerClient::Attach(ControllerGroup& group, ControllerLeader& leader) 
 }
 
 void ControllerClient::SetNodes(const ClusterMetadata& metadata) {
-  peers_ = first_peers_;
-  for (const auto& [id, node] : metadata.nodes) peers_.push_back(id);
-  std::sort(peers_.begin(), peers_.end());
-  peers_.erase(std::unique(peers_.begin(), peers_.end()), peers_.end());
-  std::erase(peers_, self_);
+  nodes_.clear();
+  for (const auto& [id, node] : metadata.nodes) nodes_.push_back(id);
+}
+
+/// After a start the metadata is that of the last checkpoint, and may name only nodes that have
+/// been replaced since. The membership of group 0 is the newest in the log.
+std::vector<NodeId> ControllerClient::Peers() const {
+  std::set<NodeId> peers(first_peers_.begin(), first_peers_.end());
+  peers.insert(nodes_.begin(), nodes_.end());
+  if (group_ != nullptr) {
+    for (const NodeId node : group_->status().membership.membership.Members()) peers.insert(node);
+  }
+  peers.erase(self_);
+  return {peers.begin(), peers.end()};
 }
 
 void ControllerClient::Submit(Request request, int64_t timeout_us, Callback<Answer> done) {
@@ -160,8 +168,9 @@ std::optional<NodeId> ControllerClient::WhomToAsk() {
     if (known) return std::nullopt;  // about to lead: soon ready
   }
   if (hint_ && *hint_ != self_) return std::exchange(hint_, std::nullopt);
-  if (peers_.empty()) return std::nullopt;
-  return peers_[turns_++ % peers_.size()];
+  const std::vector<NodeId> peers = Peers();
+  if (peers.empty()) return std::nullopt;
+  return peers[turns_++ % peers.size()];
 }
 
 void ControllerClient::OnReply(const PendingPtr& asked, NodeId from, const Result<Bytes>& reply) {
@@ -209,7 +218,7 @@ void ControllerClient::OnDeadline(const PendingPtr& asked) {
              "other topics are still waiting to be created: nothing was changed, try again"}));
   }
   // A removed node also asks nodes that were removed with it, and those never refuse it.
-  if (IsRegistration(asked->request) && asked->shut_out_by.size() > peers_.size() / 2) {
+  if (IsRegistration(asked->request) && asked->shut_out_by.size() > Peers().size() / 2) {
     return Finish(asked, request::Refusal(asked->shut_out_by.begin()->second));
   }
   if (asked->under_way) {

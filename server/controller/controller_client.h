@@ -71,6 +71,7 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   void OnAnswer(const PendingPtr& asked, request::Answer answer);
   void OnDeadline(const PendingPtr& asked);
   void Finish(const PendingPtr& asked, request::Answer answer);
+  std::vector<NodeId> Peers() const;
   std::optional<NodeId> WhomToAsk();
 
   // Constant after construction (group, leader: after Attach).
@@ -85,9 +86,9 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   std::list<PendingPtr> pending_;
   std::list<PendingPtr> queued_;  // creations that were not tried yet
   size_t creations_ = 0;          // in pending_
-  std::vector<NodeId> peers_;
-  std::optional<NodeId> hint_;  // who was said to lead
-  size_t turns_ = 0;            // of asking around
+  std::vector<NodeId> nodes_;     // of the metadata
+  std::optional<NodeId> hint_;    // who was said to lead
+  size_t turns_ = 0;              // of asking around
   bool stopped_ = false;
 };
 

@@ -166,6 +166,21 @@ class ShrinkTest(ClusterTest):
         self.ask("wait --ready")
         self.assertNotIn("crash loop", self.cluster.run("status", node=3, check=False))
 
+    def test_seed_nodes_that_were_all_replaced_exit_at_each_start_until_they_are_added_again(self) -> None:
+        self.cluster = self.enterContext(Cluster(nodes=3, offset=free_offset(6)))
+        seeds = [self.cluster.members[number] for number in (1, 2, 3)]
+        for number in (4, 5, 6):
+            self.join(number)
+        for seed in seeds:
+            self.cluster.run("node", "remove", str(seed.number), "--timeout", "60", node=4, timeout=90)
+        self.assertEqual([seed.wait(120) for seed in seeds], [1, 1, 1])
+        for seed in seeds:
+            seed.start(seeds, within=ENDS_WITH_US)
+        self.assertEqual([seed.wait(120) for seed in seeds], [1, 1, 1])
+        self.cluster.run("node", "add", "1", node=4)
+        seeds[0].start(seeds, within=ENDS_WITH_US)
+        self.cluster.run("wait", "--ready", "--timeout", "60", node=4, timeout=90)
+
     def test_a_change_waits_for_a_stopped_node_and_names_it(self) -> None:
         self.begin(3)
         self.ask("topic create t --assignment 1,3")
