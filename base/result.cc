@@ -35,6 +35,26 @@ const char* ErrorCodeName(ErrorCode code) {
 
 std::ostream& operator<<(std::ostream& out, ErrorCode code) { return out << ErrorCodeName(code); }
 
+const char* ErrorReasonName(ErrorReason reason) {
+  switch (reason) {
+    case ErrorReason::kUnspecified: return "";
+    case ErrorReason::kCutOff: return "CUT_OFF";
+    case ErrorReason::kTopicNotAuthorized: return "TOPIC_NOT_AUTHORIZED";
+    case ErrorReason::kEveryRecordRefused: return "EVERY_RECORD_REFUSED";
+    case ErrorReason::kGroupHasMembers: return "GROUP_HAS_MEMBERS";
+    case ErrorReason::kNotAMember: return "NOT_A_MEMBER";
+    case ErrorReason::kReplaced: return "REPLACED";
+  }
+  return "";
+}
+
+ErrorReason ErrorReasonNamed(const std::string& name) {
+  for (int i = 0; i <= static_cast<int>(kLastErrorReason); ++i) {
+    if (name == ErrorReasonName(static_cast<ErrorReason>(i))) return static_cast<ErrorReason>(i);
+  }
+  return ErrorReason::kUnspecified;
+}
+
 namespace internal {
 
 void Misused(const std::string& what) { CHECK_MSG(false, what); }

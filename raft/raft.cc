@@ -310,7 +310,8 @@ PeerStatus Raft::DescribePeer(NodeId node, const PeerState& peer) const {
           .recently_active = Since(peer.progress.heard_at()) < options_.election_ticks,
           .needs_snapshot = peer.progress.mode() == Progress::Mode::kSnapshot,
           .intact = peer.loss.id == 0 || peer.answered_repaired,
-          .unconfirmed = peer.progress.is_unmet()};
+          .unconfirmed = peer.progress.is_unmet(),
+          .read_acknowledged = peer.progress.read_acknowledged()};
 }
 
 RaftStatus Raft::status() const {

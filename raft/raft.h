@@ -89,6 +89,8 @@ struct PeerStatus {
   bool intact = true;  // false: it lost entries, and has not said since that it votes
   /// It was unreachable and has not answered since, so it may have restarted and lost entries.
   bool unconfirmed = false;
+  /// The newest id of ReadIndex after which it has answered a heartbeat.
+  uint64_t read_acknowledged = 0;
 };
 
 struct RaftStatus {

@@ -56,9 +56,27 @@ inline constexpr ErrorCode kLastErrorCode = ErrorCode::kInvalidTransactionState;
 const char* ErrorCodeName(ErrorCode code);
 std::ostream& operator<<(std::ostream& out, ErrorCode code);
 
+/// Tells apart some errors that share a code, so that no program has to search their messages.
+enum class ErrorReason {
+  kUnspecified,         // also in every error of a node of 0.5.0 or earlier
+  kCutOff,              // the node has no contact with a majority of the nodes: ask another one
+  kTopicNotAuthorized,  // the caller lacks a right on a topic
+  kEveryRecordRefused,  // no part of the batch would be accepted either
+  kGroupHasMembers,     // the call needs a consumer group without members
+  kNotAMember,          // between nodes: the cluster has no node with the caller's id
+  kReplaced,            // between nodes: another node has taken the caller's id
+};
+inline constexpr ErrorReason kLastErrorReason = ErrorReason::kReplaced;
+
+/// "CUT_OFF" and the like; empty for kUnspecified.
+const char* ErrorReasonName(ErrorReason reason);
+/// kUnspecified for a name that this version does not know.
+ErrorReason ErrorReasonNamed(const std::string& name);
+
 struct Error {
   ErrorCode code = ErrorCode::kInternal;
   std::string message;
+  ErrorReason reason = ErrorReason::kUnspecified;
 
   friend bool operator==(const Error&, const Error&) = default;
   friend std::ostream& operator<<(std::ostream& out, const Error& error) {
