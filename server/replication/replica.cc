@@ -205,6 +205,7 @@ void Replica::Step(raft::Message message) {
   if (!cleaned_copies_.Admit(&message)) return;
   Touch();
   core_->Step(std::move(message));
+  voter_probe_.OnMessage(*core_);
   // Answers to an idle leader's heartbeats change nothing: no turn for the thousands of them.
   if (core_->IsLeader() && !core_->HasReady() && !heartbeats_.resting() &&
       !heartbeats_.slow_heartbeat())
@@ -288,6 +289,23 @@ int64_t Replica::log_end_offset() const { return log_end_offset_; }
 void Replica::ProposeMembership(const raft::MembershipTarget& target,
                                 Callback<Result<Proposed>> done) {
   if (const Status ready = CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  if (target.voters.empty() ||
+      std::ranges::is_permutation(target.voters, core_->membership().voters)) {
+    return AppendMembership(target, std::move(done));
+  }
+  Touch();
+  const auto timeout_us =
+      static_cast<int64_t>(core_.options().raft.election_ticks) * core_.options().tick_us;
+  voter_probe_.Start(*core_, target.voters, timeout_us,
+                     [this, target, done = std::move(done)](const Status& answered) mutable {
+                       if (!answered.ok()) return done(answered.error());
+                       AppendMembership(target, std::move(done));
+                     });
+  ScheduleTurn();
+}
+
+void Replica::AppendMembership(const raft::MembershipTarget& target,
+                               Callback<Result<Proposed>> done) {
   Touch();
   const Result<raft::Position> position = core_->ProposeMembership(target);
   ScheduleTurn();

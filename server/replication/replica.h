@@ -28,6 +28,7 @@
 #include "server/replication/replica_core.h"
 #include "server/replication/replicator.h"
 #include "server/replication/state_machine.h"
+#include "server/replication/voter_probe.h"
 #include "server/replication/write_queue.h"
 
 namespace jangada::server {
@@ -105,6 +106,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// The offset of the next record that is proposed. REQUIRES: IsReadyLeader().
   int64_t next_offset() const { return next_offset_; }
 
+  /// A change of the voters first waits for their majority: see voter_probe.h.
   void ProposeMembership(const raft::MembershipTarget& target, Callback<Result<Proposed>> done);
   Status TransferLeadership(NodeId to);
   /// For `lease_us`, and while it leads, this replica copies its log to each learner no faster.
@@ -216,6 +218,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void OnTimer();
   void WatchLag();
   void AskForReads();
+  void AppendMembership(const raft::MembershipTarget& target, Callback<Result<Proposed>> done);
   Result<Proposed> Propose(raft::EntryType type, Bytes payload, int32_t record_count,
                            uint32_t payload_crc);
   void AwaitCommit(const Proposed& proposed, int64_t deadline_us, Callback<Result<Proposed>> done);
@@ -317,6 +320,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   // Requests under way.
   PendingProposals proposals_;
   ReadBarriers reads_;
+  VoterProbe voter_probe_{core_.executor()};
   std::vector<std::pair<raft::Index, Callback<Status>>> until_synced_;
 
   // The role.

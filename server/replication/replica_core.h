@@ -67,6 +67,7 @@ class ReplicaCore {
   bool has_raft() const { return raft_ != nullptr; }
   /// REQUIRES: has_raft().
   raft::Raft* operator->() const { return raft_.get(); }
+  raft::Raft& operator*() const { return *raft_; }
 
   /// The log is damaged, or new beside a group that lives, and is not in sync yet.
   bool repairing() const { return repairing_; }

@@ -111,6 +111,7 @@ void Replica::StopWork() {
   if (led) machine_->OnLeadershipLost();
   proposals_.FailAll(ShuttingDown());
   reads_.FailAll(ShuttingDown());
+  voter_probe_.Finish(ShuttingDown());
   for (auto& [index, done] : std::exchange(until_synced_, {})) done(ShuttingDown());
   checkpointer_.EndCheckpoint(ShuttingDown());
 }

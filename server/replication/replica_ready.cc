@@ -55,6 +55,7 @@ void Replica::OnRoleChange(const raft::RoleChange& change) {
 
 void Replica::OnLeadershipLost() {
   proposals_.Hasten(core_.executor().NowUs() + kOrphanedProposalsUs);
+  voter_probe_.Finish(NotLeader());
   machine_->OnLeadershipLost();
 }
 
