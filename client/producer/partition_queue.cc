@@ -154,9 +154,9 @@ void PartitionQueue::Split(size_t index) {
   }
 }
 
-bool PartitionQueue::SplitRefused(const Batch& batch, ErrorCode code, int64_t now_us) {
-  if (!IsAboutRecords(code) || !MaySplit(batch)) return false;
-  if (code == ErrorCode::kRecordTooLarge) {
+bool PartitionQueue::SplitRefused(const Batch& batch, const Error& refusal, int64_t now_us) {
+  if (!MaySplit(batch) || refusal.reason == ErrorReason::kEveryRecordRefused) return false;
+  if (refusal.code == ErrorCode::kRecordTooLarge) {
     learnt_limit_ = std::min(learnt_limit_, batch.records_bytes / 2);
     learnt_until_us_ = now_us + kLearntLimitUs;
   } else if (options_.stop_at_failure) {
@@ -216,6 +216,7 @@ void PartitionQueue::OnAck(int64_t number, const ProduceAck& ack) {
   backoff_.Reset();
   batch->state = State::kDone;
   batch->outcome = ack.base_offset;
+  unused_sequence_.reset();  // a log that has forgotten the producer takes any sequence
   probing_ = false;
   Settle();
 }
@@ -257,6 +258,7 @@ void PartitionQueue::OnFailure(int64_t number, const Failure& failure, int64_t n
   --in_flight_;
   if (failure.error.code == ErrorCode::kDuplicateSequence) {  // written, too long ago to know where
     batch->state = State::kDone;
+    unused_sequence_.reset();
     Settle();
     return;
   }
@@ -269,8 +271,10 @@ void PartitionQueue::OnFailure(int64_t number, const Failure& failure, int64_t n
   draining_ = true;
   if (!final_error.has_value()) {
     RetryLater(now_us);
-  } else if (!SplitRefused(*batch, final_error->code, now_us)) {
+  } else if (batch->maybe_written || !IsAboutRecords(final_error->code)) {
     GiveUp(batch, batch->maybe_written ? FateUnknown(*final_error) : *final_error);
+  } else if (!SplitRefused(*batch, *final_error, now_us)) {
+    GiveUpRefused(batch, *final_error);
   }
   Settle();
 }
@@ -321,9 +325,20 @@ void PartitionQueue::GiveUpWaiting(const Error& why) {
 
 void PartitionQueue::GiveUp(Batch* batch, Error error) {
   renumber_ = renumber_ || (options_.idempotent && batch->numbered);
+  if (batch->maybe_written) unused_sequence_.reset();
   if (batch == &batches_.back()) flushing_ = false;
   batch->state = State::kDone;
   batch->outcome = std::move(error);
+}
+
+void PartitionQueue::GiveUpRefused(Batch* batch, Error refusal) {
+  const auto may_be_in_log = [](const Batch& other) {
+    return other.maybe_written || other.state == State::kDone;
+  };
+  if (options_.idempotent && !renumber_ && std::ranges::none_of(batches_, may_be_in_log)) {
+    unused_sequence_ = storage::ReadBatchHeader(batch->encoded.view()).value().base_sequence;
+  }
+  GiveUp(batch, std::move(refusal));
 }
 
 void PartitionQueue::Settle() {
@@ -361,13 +376,18 @@ void PartitionQueue::Renumber() {
     batch.numbered = false;
   }
   renumber_ = false;
-  identity_.reset();
+  if (const std::optional<int32_t> unused = std::exchange(unused_sequence_, std::nullopt)) {
+    next_sequence_ = *unused;
+  } else {
+    identity_.reset();
+  }
 }
 
 void PartitionQueue::FailAll(const Error& error) {
   for (Batch& batch : batches_) {
     if (batch.state != State::kDone) GiveUp(&batch, error);
   }
+  unused_sequence_.reset();  // what is under way may yet be written
   in_flight_ = 0;
   Settle();
 }

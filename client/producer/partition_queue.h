@@ -8,10 +8,11 @@
 // nothing is sent until everything under way is answered, and then the oldest goes first again,
 // with its old sequence. When a batch is given up, the sequences after it would have a hole: those
 // whose fate is unknown fail with it (they may be in the log, so they can't be renumbered), and the
-// rest go on under a new producer id. In a transaction nothing goes on after a failure.
+// rest go on under a new producer id. If neither it nor a later one can be in the log, the rest
+// take its sequences instead. In a transaction nothing goes on after a failure.
 //
 // A batch that is refused for its size, or for one of its records, is split until the refused
-// record is alone. The halves keep their sequences.
+// record is alone, unless the node says that it refuses them all. The halves keep their sequences.
 #pragma once
 
 #include <cstdint>
@@ -141,7 +142,7 @@ class PartitionQueue {
   /// Replaces the batch at `index` by its halves. REQUIRES: MaySplit.
   void Split(size_t index);
   /// False: smaller batches would not help.
-  bool SplitRefused(const Batch& batch, ErrorCode code, int64_t now_us);
+  bool SplitRefused(const Batch& batch, const Error& refusal, int64_t now_us);
   Batch* FindInFlight(int64_t number);
   bool IsOldestUnfinished(const Batch& batch) const;
   static Error FateUnknown(const Error& error);
@@ -149,6 +150,8 @@ class PartitionQueue {
   std::optional<Error> Verdict(const Batch& batch, const Failure& failure);
   void RetryLater(int64_t now_us);
   void GiveUp(Batch* batch, Error error);
+  /// As GiveUp, for the oldest batch that is unfinished, if the node has refused its records.
+  void GiveUpRefused(Batch* batch, Error refusal);
   /// Ends batches in their order, and a failure once all that was under way is answered.
   void Settle();
   void FinishOldest();
@@ -170,6 +173,8 @@ class PartitionQueue {
   int in_flight_ = 0;
   bool draining_ = false;  // a try failed: nothing is sent until in_flight_ is 0
   bool renumber_ = false;  // a numbered batch was given up
+  /// The sequence of that batch, while it is known that the log has nothing from there on.
+  std::optional<int32_t> unused_sequence_;
   bool flushing_ = false;  // until the open batch is sent
   bool stopped_ = false;   // a batch has failed under stop_at_failure
   bool probing_ = false;   // a refused batch was split: one is sent at a time, until one is taken

@@ -79,7 +79,7 @@ void CallsUnderWay::CancelAndWait() {
 }
 
 Failure FailureOf(const v1::ErrorDetail& detail) {
-  return {.error = {CodeByName(detail.code()), detail.message()},
+  return {.error = {CodeByName(detail.code()), detail.message(), ErrorReasonNamed(detail.reason())},
           .fate_unknown = detail.fate() != v1::FATE_NOT_DONE,
           .retriable = detail.retriable(),
           .disconnected = false,

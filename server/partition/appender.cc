@@ -103,23 +103,19 @@ void Appender::OnValidated(ProduceRequest request, std::shared_ptr<ProduceCall> 
                          .adds = request.transaction->adds});
   }
   valid.call = std::move(call);
-  const bool mistimed = !stamps.found.empty();
-  if (ready.ok() && valid.producer && (mistimed || !stamps.keyless.empty() || !waiting_.empty())) {
+  if (ready.ok() && valid.producer && (stamps.refused > 0 || !waiting_.empty())) {
     const auto verdict = proposer_.Check(*valid.producer);
     if (IsRepetition(valid, verdict)) {
       AnswerRepetition(valid, *verdict);
       return;
     }
   }
-  if (!stamps.keyless.empty()) {
-    if (request.keyless != nullptr) *request.keyless = stamps.keyless;
-    refusing_topics::OnRefused(core_.where().topic, ErrorCode::kInvalidArgument,
-                               core_.context().DateMs());
-    return valid.call->Answer(Keyless(stamps.keyless.front()));
-  }
-  if (mistimed) {
-    if (request.mistimed != nullptr) *request.mistimed = PlacesOf(stamps);
-    const Error refusal = Mistimed(core_.config(), stamps);
+  if (stamps.refused > 0) {
+    const bool keyless = !stamps.keyless.empty();
+    if (keyless && request.keyless != nullptr) *request.keyless = stamps.keyless;
+    if (!keyless && request.mistimed != nullptr) *request.mistimed = PlacesOf(stamps);
+    Error refusal = keyless ? Keyless(stamps.keyless.front()) : Mistimed(core_.config(), stamps);
+    if (stamps.refused == valid.record_count) refusal.reason = ErrorReason::kEveryRecordRefused;
     refusing_topics::OnRefused(core_.where().topic, refusal.code, core_.context().DateMs());
     return valid.call->Answer(refusal);
   }

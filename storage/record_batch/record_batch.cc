@@ -48,13 +48,16 @@ Status CheckRecords(std::string_view records, const BatchHeader& header, StampCh
     TRY_ASSIGN(const RecordView* record, walker.Next());
     if (record == nullptr) return {};
     if (stamps == nullptr) continue;
-    if (stamps->needs_keys && !record->key && stamps->keyless.size() < StampCheck::kMostFound) {
+    const bool is_keyless = stamps->needs_keys && !record->key;
+    if (is_keyless && stamps->keyless.size() < StampCheck::kMostFound) {
       stamps->keyless.push_back(record->offset_delta);
     }
     const int64_t stamp = StampOf(header, *record);
     stamps->greatest_ms = std::max(stamps->greatest_ms, stamp);
-    const bool fits = stamp >= stamps->earliest_ms && stamp <= stamps->latest_ms;
-    if (fits || stamp == kNoTimestamp || stamps->found.size() >= StampCheck::kMostFound) continue;
+    const bool is_mistimed =
+        stamp != kNoTimestamp && (stamp < stamps->earliest_ms || stamp > stamps->latest_ms);
+    if (is_keyless || is_mistimed) ++stamps->refused;
+    if (!is_mistimed || stamps->found.size() >= StampCheck::kMostFound) continue;
     stamps->found.push_back({record->offset_delta, stamp});
   }
 }

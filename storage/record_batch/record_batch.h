@@ -78,6 +78,8 @@ struct StampCheck {
   bool needs_keys = false;
   std::vector<int32_t> keyless = {};  // the places of the first of them
 
+  int32_t refused = 0;  // how many records are mistimed or keyless
+
   int64_t greatest_ms = -1;  // what the header's max_timestamp_ms should be
 };
 

@@ -101,6 +101,20 @@ TEST_F(FailedRecordsTest, ARefusedRecordTakesNoOtherOfItsBatchAlong) {
   EXPECT_THAT(Output(3), ::testing::ElementsAre("a", "b", "c"));
 }
 
+TEST_F(FailedRecordsTest, ABatchWhoseRecordsAreAllRefusedFailsWithOneAnswer) {
+  constexpr int64_t kFarAheadMs = int64_t{1} << 50;
+  CreateOutput({});
+  client::Producer producer(*client_, {.linger_ms = 60'000});
+  std::future<Result<client::Delivery>> last;
+  for (int i = 0; i < 1'500; ++i) {
+    last = producer.Send(out_, {.timestamp_ms = kFarAheadMs + i, .value = "x"});
+  }
+  ASSERT_TRUE(producer.Close(kCallMs));
+  const Error refusal = last.get().error();
+  EXPECT_EQ(refusal.reason, ErrorReason::kEveryRecordRefused);
+  EXPECT_THAT(refusal.message, ::testing::HasSubstr(std::to_string(kFarAheadMs))) << "the first's";
+}
+
 TEST_F(FailedRecordsTest, KeyedRecordsFollowATopicThatIsCreatedAgainWithFewerPartitions) {
   Create(out_, 3);
   client::Producer producer(*client_, {});

@@ -127,6 +127,17 @@ class ProducerTest(ClusterCase):
         self.assertEqual([sent.pop(at).exception().code for at in (12, 7)], ["INVALID_ARGUMENT", "RECORD_TOO_LARGE"])
         self.assertEqual([delivery.result().offset for delivery in sent], list(range(18)))
 
+    def test_refused_records_cost_no_producer_ids(self) -> None:
+        self.client.create_topic("table", configs={"cleanup.policy": "compact"})
+        ids = 'jangada_grpc_requests_total{service="Log",method="InitProducer".*}'
+        before = self.cluster.metric(ids)
+        with Producer(self.client, linger=WAIT) as producer:
+            sent = [producer.send("table", "", key="k" if number in (7, 1500) else None) for number in range(3000)]
+            self.refused("INVALID_ARGUMENT", producer.flush)
+        self.assertEqual([sent.pop(at).result().offset for at in (1500, 7)], [1, 0])
+        self.assertEqual({delivery.exception().code for delivery in sent}, {"INVALID_ARGUMENT"})
+        self.assertLess(self.cluster.metric(ids) - before, 5)
+
     def test_a_failure_is_raised_by_close_unless_it_is_known(self) -> None:
         with Producer(self.client) as producer:
             self.refused("UNKNOWN_TOPIC", producer.send(self.topic, "", partition=3).result)

@@ -22,6 +22,7 @@ class JangadaError(Exception):
         self.code = code  # a stable name of docs/develop/clients/grpc.md, such as "UNKNOWN_TOPIC"
         self.retriable = retriable  # the same call may succeed later
         self.maybe_done = maybe_done  # the call may have taken effect, or a part of it
+        self.reason = ""  # tells apart some errors that share a code, such as "CUT_OFF"; listed with the codes
         self.topic: str | None = None  # the partition concerned, where the node named one
         self.partition: int | None = None
         self.offset: int | None = None  # of a record that could not be deserialized or settled
@@ -31,6 +32,7 @@ class JangadaError(Exception):
         maybe_done = self.maybe_done if maybe_done is None else maybe_done
         error = JangadaError(str(self), self.code, self.retriable, maybe_done)
         error.topic, error.partition, error.offset = self.topic, self.partition, self.offset
+        error.reason = self.reason
         return error
 
     def _reworded(self, message: str) -> "JangadaError":
@@ -52,6 +54,7 @@ def closed(what: str) -> JangadaError:
 
 def from_detail(detail: common_pb2.ErrorDetail) -> JangadaError:
     error = JangadaError(detail.message, detail.code, detail.retriable, detail.fate != common_pb2.FATE_NOT_DONE)
+    error.reason = detail.reason
     if detail.topic:
         error.topic, error.partition = detail.topic, detail.partition
     return error

@@ -2,7 +2,8 @@
 
 Each record is written once and in order, or fails. Batches carry consecutive sequence numbers, and a retry keeps its
 number. A batch that is given up leaves a hole in the numbers, so the rest go on under a new producer id; those among
-them that may be in the log cannot be renumbered, and fail too. The queue sends nothing and reads no clock.
+them that may be in the log cannot be renumbered, and fail too. If neither a refused batch nor a later one can be in the
+log, the rest take its numbers instead. The queue sends nothing and reads no clock.
 """
 
 import collections
@@ -80,6 +81,7 @@ class PartitionQueue:
         # second without the first, and one that is down should occupy little of the stream.
         self._is_flowing = False
         self._must_renumber = False
+        self._unused_sequence: int | None = None  # of a refused batch, while the log has nothing from there on
         self._retry_at = 0.0
         self._acknowledged_at = -math.inf
 
@@ -115,6 +117,7 @@ class PartitionQueue:
     def on_ack(self, batch: Batch, offset: int, now: float) -> None:
         self._land(batch)
         batch.outcome = offset
+        self._unused_sequence = None  # a partition that has forgotten the producer takes any sequence
         self._is_flowing, self._acknowledged_at, self.trouble = True, now, None
 
     def on_failure(self, batch: Batch, error: JangadaError, now: float) -> None:
@@ -130,8 +133,13 @@ class PartitionQueue:
             pass  # this may be the echo of an earlier failure; the batch is judged when it is the oldest
         elif error.code in FORGOTTEN and self._may_renumber and not batch.maybe_written:
             self._must_renumber, self._retry_at = True, now + BACKOFF_SECONDS
-        elif error.code in _ABOUT_RECORDS and len(batch.records) > 1 and not batch.maybe_written:
-            self._split(batch, error)
+        elif error.code in _ABOUT_RECORDS and not batch.maybe_written:
+            if len(batch.records) > 1 and error.reason != "EVERY_RECORD_REFUSED":
+                self._split(batch, error)
+            else:
+                if self._may_renumber and all(one.outcome is None and not one.maybe_written for one in self.batches):
+                    self._unused_sequence = batch.sequence
+                self._give_up(batch, error)
         elif error.code == "UNKNOWN_TOPIC" and self.partition > 0 and not batch.maybe_written:
             self.trouble = self.denial = error
         else:
@@ -173,6 +181,8 @@ class PartitionQueue:
     def _give_up(self, batch: Batch, error: JangadaError) -> None:
         batch.outcome = error.copy(maybe_done=batch.maybe_written)
         self.denial = None
+        if batch.maybe_written:
+            self._unused_sequence = None
         self._must_renumber |= batch.sequence is not None
         if batch is self.open:
             self.open = None
@@ -221,5 +231,8 @@ class PartitionQueue:
                 self._give_up(batch, JangadaError("an earlier record of the partition failed while the fate of this "
                                                   "one was unknown", "TIMEOUT", retriable=True))
             batch.sequence = None
-        self.former_identity, self.identity = self.identity, None
-        self._next_sequence, self._is_flowing, self._must_renumber = 0, False, False
+        self._is_flowing = self._must_renumber = False
+        if self._unused_sequence is not None:
+            self._next_sequence, self._unused_sequence = self._unused_sequence, None
+        else:
+            self.former_identity, self.identity, self._next_sequence = self.identity, None, 0

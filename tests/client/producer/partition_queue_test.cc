@@ -312,24 +312,34 @@ TEST_F(PartitionQueueTest, ANewLeaderIsTriedAfterTheShortestBackoff) {
   }
 }
 
-TEST_F(PartitionQueueTest, ARefusedBatchFailsAndTheRestGoOnUnderANewIdentity) {
+TEST_F(PartitionQueueTest, ARefusedBatchFailsAndTheRestTakeItsSequences) {
   Start(OneRecordPerBatch());
   Add(3);
   const auto tries = Tries();
   Fail(tries[0].number, ErrorCode::kRecordTooLarge, false, false);
   Fail(tries[1].number, ErrorCode::kOutOfOrderSequence, false, false);
-  EXPECT_FALSE(queue_->needs_identity()) << "one is still under way";
   Fail(tries[2].number, ErrorCode::kOutOfOrderSequence, false, false);
   Deliver();
   EXPECT_EQ(results_.at(0).error().code, ErrorCode::kRecordTooLarge);
-  ASSERT_TRUE(queue_->needs_identity());
-  EXPECT_TRUE(Tries().empty());
-  queue_->SetIdentity({.producer_id = 8, .epoch = 0});
   now_us_ += 1'000'000;
   const auto again = Tries();
-  EXPECT_EQ(SequencesOf(again), (Sequences{0, 1}));
-  EXPECT_EQ(HeaderOf(again[0]).producer_id, 8);
+  ASSERT_EQ(SequencesOf(again), (Sequences{0, 1}));
+  EXPECT_EQ(HeaderOf(again[0]).producer_id, kIdentity.producer_id);
   EXPECT_EQ((*storage::DecodeRecords(again[0].batch.view(), 0))[0].value, "1");
+}
+
+TEST_F(PartitionQueueTest, IfTheLogTookABatchBehindARefusedOneTheRestNeedANewIdentity) {
+  for (const bool ack_comes_first : {true, false}) {
+    first_identity_ = true;
+    Start(OneRecordPerBatch());
+    Add(2);
+    const auto tries = Tries();
+    if (ack_comes_first) queue_->OnAck(tries[1].number, {.base_offset = 0});
+    Fail(tries[0].number, ErrorCode::kInvalidArgument, false, false);
+    if (!ack_comes_first) queue_->OnAck(tries[1].number, {.base_offset = 0});
+    Add(1);
+    EXPECT_TRUE(queue_->needs_identity()) << ack_comes_first;
+  }
 }
 
 TEST_F(PartitionQueueTest, BehindALostBatchWhatMayBeWrittenIsNeverRenumbered) {
