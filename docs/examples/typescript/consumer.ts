@@ -13,7 +13,8 @@ run(async (cluster, count) => {
   let left = count;
   await cluster.retry(async (node) => {
     const partitions = nextOffsets.map((offset, partition) => ({ topic: TOPIC, partition, offset }));
-    const stream = node.log.consume(ConsumeRequest.create({ partitions, isolation: Isolation.ISOLATION_READ_COMMITTED }));
+    const isolation = Isolation.ISOLATION_READ_COMMITTED;
+    const stream = node.log.consume(ConsumeRequest.create({ partitions, isolation, reportPosition: true }));
     for await (const response of stream as AsyncIterable<ConsumeResponse>) {
       for (const { offset, key, value } of response.records.slice(0, left)) {
         console.log(`${response.partition} ${offset} ${Buffer.from(key ?? [])} ${Buffer.from(value ?? [])}`);

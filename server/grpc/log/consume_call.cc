@@ -15,6 +15,7 @@
 #include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/cursor.h"
+#include "server/grpc/log/quiet_stream.h"
 #include "server/grpc/log/quota_pacer.h"
 
 namespace jangada::server::grpc_api {
@@ -94,6 +95,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
   grpc::ByteBuffer response_;    // the pump's, then the write's
   AnswerBudget::Share written_;  // the same: for what the response was cut from
   QuotaPause pause_;             // the pump's: before the next response
+  QuietStream quiet_;
 
   // Under mutex_.
   std::mutex mutex_;
@@ -223,7 +225,7 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
                              .offset = cursor->next_offset,
                              .max_bytes = pacer_.LimitFetch(max_bytes),
                              .min_bytes = 1,
-                             .max_wait_us = cursor->poll_us,
+                             .max_wait_us = cursor->owes_position ? 0 : cursor->poll_us,
                              .topic_id = cursor->topic_id,
                              .downloads = pacer_.GateOfDownloads()};
   shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,
@@ -240,12 +242,7 @@ void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
   const Status allowed = admission_.AuthorizeTopic(cursor->where.topic);
   if (!allowed.ok()) return Fail(allowed.error(), &cursor->where);
   if (!result.ok()) return Restart(i, result.error());
-  if (cursor->topic_id.IsZero()) cursor->topic_id = result->topic_id;
-  cursor->high_watermark = result->high_watermark;
-  cursor->log_start_offset = result->log_start_offset;
-  cursor->last_stable_offset = result->last_stable_offset;
-  const bool reads_committed = request_.isolation() == v1::ISOLATION_READ_COMMITTED;
-  cursor->readable_end = reads_committed ? result->last_stable_offset : result->high_watermark;
+  cursor->NoteEnds(*result, request_.isolation());
   size_t bytes = 0;
   for (const FetchedBatch& batch : result->batches) bytes += batch.bytes.size();
   const bool has_room = cursor->share.TryResize(bytes);
@@ -254,7 +251,8 @@ void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
   const bool moved = result->next_offset > cursor->next_offset;
   cursor->fetched_end = moved ? result->next_offset : 0;
   std::move(result->batches.begin(), result->batches.end(), std::back_inserter(cursor->fetched));
-  if (moved || !cursor->fetched.empty()) return Enqueue(i);
+  if (request_.report_position() && quiet_.TakeTurn()) cursor->owes_position = true;
+  if (moved || !cursor->fetched.empty() || cursor->owes_position) return Enqueue(i);
   AdvanceAfter(kFirstBackoffUs, i);  // nothing came: ask again, though never in a tight circle
 }
 
@@ -323,6 +321,7 @@ bool ConsumeCall::WriteNext(size_t i) {
   if (!scope_.cancellation->cancelled() && CutNext(i)) {
     pause_ = pacer_.PauseFor(pacer_.Charge(response_.Length()).debt_us);
     if (pacer_.LeftOf(pause_) <= kShortPauseUs) UnparkOne();
+    if (request_.report_position()) quiet_.OnResponse();
     StartWrite(&response_);
     return true;
   }
@@ -396,6 +395,7 @@ bool ConsumeCall::CutNext(size_t i) {
     Fail(response.error(), &cursor->where);
     return false;
   }
+  const bool is_owed = std::exchange(cursor->owes_position, false);
   response_ = ToWire(*response);
   written_ = NewShare();
   if (cursor->ended || cursor->fetched.empty()) std::swap(written_, cursor->share);
@@ -406,8 +406,8 @@ bool ConsumeCall::CutNext(size_t i) {
     return true;
   }
   // A response without records tells where reading goes on, behind markers and aborted records.
-  const bool empty =
-      response->next_offset() == from && response->records().empty() && response->batches().empty();
+  const bool empty = !is_owed && response->next_offset() == from && response->records().empty() &&
+                     response->batches().empty();
   if (cursor->fetched.empty()) {
     Advance(i);  // fetches ahead while the response is being written
   } else {

@@ -39,6 +39,14 @@ bool HasRoomFor(size_t plain_bytes, AnswerBudget::Share& share) {
 
 }  // namespace
 
+void Cursor::NoteEnds(const FetchResult& result, v1::Isolation isolation) {
+  if (topic_id.IsZero()) topic_id = result.topic_id;
+  high_watermark = result.high_watermark;
+  log_start_offset = result.log_start_offset;
+  last_stable_offset = result.last_stable_offset;
+  readable_end = isolation == v1::ISOLATION_READ_COMMITTED ? last_stable_offset : high_watermark;
+}
+
 Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest& request) {
   const int64_t from = cursor->next_offset;
   v1::ConsumeResponse response;
@@ -116,6 +124,7 @@ Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
                                                       "\" is named twice: name it once."};
       }
       cursors.push_back(CursorFor(asked, partition, request.stop_at_current_end()));
+      cursors.back().owes_position = request.report_position();
     }
     if (cursors.size() > kMaxConsumePartitions) {
       return Error{ErrorCode::kInvalidArgument, "One call consumes at most " +

@@ -35,8 +35,11 @@ struct Cursor {
   size_t replay_bytes = 0;  // of the plain records in the last response, which may be many more
   bool ended = false;       // end_reached was put into a response
 
-  bool was_parked = false;  // since its last response; see ConsumeCall::Park
+  bool owes_position = false;  // its next response is written even if it tells nothing new
+  bool was_parked = false;     // since its last response; see ConsumeCall::Park
 
+  /// Takes over what a fetch tells of the partition, but not its records.
+  void NoteEnds(const FetchResult& result, v1::Isolation isolation);
   bool AtEnd() const { return end_offset && next_offset >= *end_offset; }
 };
 

@@ -71,7 +71,8 @@ func Retriable(err error) bool {
 			return detail.Retriable
 		}
 	}
-	return status.Code(err) == codes.Unavailable || status.Code(err) == codes.DeadlineExceeded
+	code := status.Code(err)
+	return code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled
 }
 
 // Retry repeats attempt at one node after the other, until it succeeds, is refused for good, or ctx is done.

@@ -114,6 +114,29 @@ TEST_F(ConsumeTest, LatestSkipsWhatIsThere) {
   EXPECT_EQ(stream.Take(1)[0], std::vector<std::string>{"new"});
 }
 
+TEST_F(ConsumeTest, AQuietStreamThatAsksIsToldItsStartAndThenGetsSignsOfLife) {
+  Fill(0, 4);
+  v1::ConsumeRequest request = Everything(false);
+  request.mutable_partitions(0)->set_at(v1::OFFSET_AT_LATEST);
+  Stream unasked(node_, request);
+  request.set_report_position(true);
+  Stream stream(node_, request);
+  std::map<int32_t, int64_t> starts;
+  v1::ConsumeResponse response;
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(stream.rpc->Read(&response));
+    starts[response.partition()] = response.next_offset();
+  }
+  EXPECT_EQ(starts, (std::map<int32_t, int64_t>{{0, 4}, {1, 0}, {2, 0}}));
+  ASSERT_TRUE(stream.rpc->Read(&response));
+  EXPECT_EQ(response.next_offset(), starts.at(response.partition()));
+  EXPECT_EQ(response.high_watermark(), response.next_offset());
+
+  Produce(node_, One("t", 0, "new"));
+  ASSERT_TRUE(unasked.rpc->Read(&response));
+  EXPECT_EQ(response.records_size(), 1) << "a released program gets no response without news";
+}
+
 TEST_F(ConsumeTest, TimestampStartsAtTheFirstRecordThatIsNotEarlier) {
   Fill(0, 10, 5'000);
   v1::ConsumeRequest request = Everything(true);
