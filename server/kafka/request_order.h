@@ -4,6 +4,7 @@
 // the connection's thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -12,13 +13,14 @@ namespace jangada::server::kafka {
 
 enum class Ordering : uint8_t {
   kExclusive,  // runs alone
-  // Each of these runs beside its own kind, and beside lookups.
+  // Each of these runs beside its own kind, and beside an earlier lookup.
   kProduce,  // ProduceOrder keeps each partition's batches in order
   kCommit,   // the commits of a group reach its coordinator in order
   kRead,
-  /// Tells of nodes, topics or versions, which only exclusive requests change.
+  /// Tells of nodes, topics or versions. It starts once all before it are answered, or its answer
+  /// would grow old behind theirs. Of later requests it holds back only those that change topics.
   kLookup,
-  // These wait for other clients, so they hold back no later request.
+  // These wait for other clients, so they hold back no later request but a lookup.
   kPoll,  // starts like a read
   kJoin,  // starts like an exclusive request
 };
@@ -27,7 +29,8 @@ class RequestOrder {
  public:
   bool MayStart(Ordering next) const {
     if (UnderWay(Ordering::kExclusive) > 0) return false;
-    if (next == Ordering::kLookup) return true;
+    if (next == Ordering::kLookup)
+      return std::ranges::count(under_way_, 0U) == std::ssize(under_way_);
     const size_t pipelined =
         UnderWay(Ordering::kProduce) + UnderWay(Ordering::kCommit) + UnderWay(Ordering::kRead);
     if (next == Ordering::kExclusive || next == Ordering::kJoin) {

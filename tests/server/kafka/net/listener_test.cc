@@ -89,24 +89,43 @@ TEST_F(KafkaListener, AnAbortDoesNotOvertakeWhatBeginsItsTransaction) {
               ::testing::EndsWith("Abort"));
 }
 
-TEST_F(KafkaListener, ProducesRunTogetherPastALookupAndAReadWaitsForThem) {
+TEST_F(KafkaListener, ProducesRunTogetherAndAReadWaitsForThem) {
   Start();
   Client client(port());
   broker_.HoldAnswers(true);
   const std::string produce = EncodeRequest(ProduceOf("t", BatchOf({"a"})), 9);
   const ListOffsetsRequest end{-1, 0, {{"t", {{.timestamp = kLatestOffset}}}}};
-  ASSERT_TRUE(client.Send(produce + EncodeRequest(MetadataRequest{}, 9) + produce +
+  ASSERT_TRUE(client.Send(EncodeRequest(MetadataRequest{}, 9) + produce + produce +
                           EncodeRequest(end, 7) + produce));
   client.EndSending();
   ASSERT_TRUE(testing::Eventually([&] { return broker_.held() >= 2; }));
+  ASSERT_FALSE(client.Receive().empty());
   EXPECT_TRUE(client.IsQuiet(milliseconds(50)));
   EXPECT_EQ(broker_.produces, 2);
   broker_.HoldAnswers(false);
   broker_.ReleaseAnswers();
-  for (int reply = 0; reply < 3; ++reply) ASSERT_FALSE(client.Receive().empty());
+  for (int reply = 0; reply < 2; ++reply) ASSERT_FALSE(client.Receive().empty());
   const auto listed = testing::DecodeResponse<ListOffsetsRequest>(client.Receive(), 7);
   EXPECT_EQ(listed.topics.at(0).partitions.at(0).offset, 2);
   EXPECT_TRUE(testing::Eventually([&] { return broker_.produces == 3; }));
+}
+
+TEST_F(KafkaListener, MetadataBehindALongPollIsOfTheMomentWhenItLeaves) {
+  Start();
+  Client client(port());
+  FetchRequest poll{.max_wait_ms = 60'000, .min_bytes = 1};
+  poll.topics = {{.name = "t", .partitions = {{.index = 0, .max_bytes = 1000}}}};
+  ASSERT_TRUE(client.Send(EncodeRequest(poll, 11) + EncodeRequest(MetadataRequest{}, 9)));
+  ASSERT_TRUE(client.IsQuiet(milliseconds(100)));
+  const CreateTopicsRequest create{
+      .topics = {{.name = "younger", .num_partitions = 1, .replication_factor = 1}},
+      .timeout_ms = 60'000};
+  ASSERT_EQ(Ask(create, 7).topics.at(0).error_code, Code::kNone);
+  Produce(ProduceOf("t", BatchOf({"a"})));
+  ASSERT_FALSE(client.Receive().empty());
+  const auto metadata = testing::DecodeResponse<MetadataRequest>(client.Receive(), 9);
+  EXPECT_TRUE(std::ranges::any_of(metadata.topics,
+                                  [](const auto& topic) { return topic.name == "younger"; }));
 }
 
 TEST_F(KafkaListener, ALongPollHoldsBackNoProduce) {
