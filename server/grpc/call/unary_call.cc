@@ -41,6 +41,16 @@ void UnaryCall::FailLogin(const Error& error) {
   End(Unauthenticated(error, /*retriable=*/false, shared_.broker));
 }
 
+bool UnaryCall::IsStillAllowed(const TopicPartition& where) {
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) {
+    End(known);
+    return false;
+  }
+  const Status allowed = admission_.AuthorizeTopic(where.topic);
+  if (!allowed.ok()) Fail(allowed.error(), where);
+  return allowed.ok();
+}
+
 void UnaryCall::Conclude(const Status& outcome, const TopicPartition* where) {
   Continue([this, outcome,
             status = outcome.ok() ? grpc::Status::OK

@@ -75,6 +75,10 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   /// Rejects the caller's credentials. Security has audited that already.
   void FailLogin(const Error& error);
 
+  /// For a call that has waited: checks the caller's credentials and its right on the topic again.
+  /// False: the call has ended with the refusal.
+  [[nodiscard]] bool IsStillAllowed(const TopicPartition& where);
+
   /// False: the call has ended with the error.
   template <class T>
   [[nodiscard]] bool Passes(const Result<T>& checked) {

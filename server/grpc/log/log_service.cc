@@ -128,7 +128,8 @@ struct FetchCall {
           const Status same = CheckNotRestoredSince(request->cluster_id(), call->broker());
           if (!same.ok()) return call->Fail(same.error(), where());
           if (!result.ok()) return call->Fail(result.error(), where());
-          OnRead(*result);
+          // Again, so that no record leaves that was written after a right was taken away.
+          if (call->IsStillAllowed(where())) OnRead(*result);
         });
   }
 

@@ -353,6 +353,11 @@ void FetchWork::Finish() {
       if (part.is_downloading) Fail(part.place, Code::kNotLeaderOrFollower);
     }
   }
+  // Again, so that no record leaves that was written after a right was taken away.
+  for (const Part& part : parts_) {
+    if (part.batches.empty() || gate_.AllowsTopic(part.where.topic)) continue;
+    Fail(part.place, Code::kTopicAuthorizationFailed);
+  }
   // What a wait brought was not reserved before, nor a batch that is larger than was asked for.
   const bool has_room = share_.TryResize(bytes_);
   if (!has_room) response_.throttle_time_ms = kNoRoomPauseMs;

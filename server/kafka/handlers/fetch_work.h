@@ -14,6 +14,7 @@
 #include <optional>
 #include <vector>
 
+#include "server/kafka/access/gate.h"
 #include "server/kafka/call.h"
 #include "server/kafka/handlers/nearest_replica.h"
 #include "server/kafka/protocol/messages/01_fetch.h"
@@ -94,6 +95,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void NameLeaders();
 
   Call<FetchRequest> call_;
+  Gate gate_{call_};  // Finish uses it, under the mutex
   const std::shared_ptr<quotas::FetchDownloads> downloads_;
   int64_t deadline_us_ = 0;
   size_t max_bytes_ = 0;
