@@ -213,7 +213,9 @@ Status Security::Authorize(const Caller& caller, Operation operation, Resource r
   Status denied =
       Error{ErrorCode::kPermissionDenied,
             caller.principal + " is not allowed the operation '" + std::string(NameOf(operation)) +
-                "' on " + what + "; an administrator can change that with `jangada acl`"};
+                "' on " + what + "; an administrator can change that with `jangada acl`",
+            resource.type == ResourceType::kTopic ? ErrorReason::kTopicNotAuthorized
+                                                  : ErrorReason::kUnspecified};
   Audit(caller, {action, NameOf(resource.type), resource.name, NameOf(operation)}, denied);
   return denied;
 }

@@ -278,7 +278,7 @@ Status Recoverer::RewindGroupsAtRisk() {
   bool told = false;
   const Status waited = Persist([&] {
     asked = RewindGroups();
-    const bool waits = MayPass(asked) && asked.error().message.ends_with("has members");
+    const bool waits = MayPass(asked) && asked.error().reason == ErrorReason::kGroupHasMembers;
     if (waits && !std::exchange(told, true)) {
       to_.say("waiting for the sessions of consumers to end: " + asked.error().message);
     }

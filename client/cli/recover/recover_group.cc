@@ -15,7 +15,8 @@ Status RewindGroup(Client& client, const GroupEntry& entry,
                    const std::map<TopicPartition, int64_t>& ends,
                    const std::function<void(const std::string&)>& say) {
   const std::string& group = entry.group;
-  const Error has_members{ErrorCode::kUnavailable, "group " + group + " has members"};
+  const Error has_members{ErrorCode::kUnavailable, "group " + group + " has members",
+                          ErrorReason::kGroupHasMembers};
   TRY_ASSIGN(const auto committed, client.CommittedOffsets(group, kGroupCallMs));
   std::vector<GroupOffset> offsets;
   bool may_read_them = committed.empty();

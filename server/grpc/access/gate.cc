@@ -122,7 +122,24 @@ void Gate::Prove(const grpc::CallbackServerContext& context) const {
     table->Prove(ConnectionTable::Port::kGrpc, *end);
 }
 
+const Broker* Admission::broker() const { return gate_ == nullptr ? nullptr : &gate_->broker(); }
+
 void Admission::Refuse(const Error& error) { refusal_ = StatusOf(error, nullptr, gate_->broker()); }
+
+void Admission::Refuse(const Error& error, const Message& request) {
+  if (error.reason != ErrorReason::kTopicNotAuthorized) return Refuse(error);
+  TopicPartition denied;
+  for (const Need& need : rule_->needs) {
+    if (need.on != Need::On::kNamed || need.type != ResourceType::kTopic) continue;
+    const Status found = need.field.ForEach(request, [&](const std::string& name) -> Status {
+      if (gate_->security()->Allows(caller_, need.operation, Resource::Topic(name))) return {};
+      denied.topic = name;
+      return error;
+    });
+    if (!found.ok()) break;
+  }
+  refusal_ = StatusOf(error, &denied, gate_->broker());
+}
 
 grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, const Verdict* verdict,
                             Admission* admission) {

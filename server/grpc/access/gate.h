@@ -45,6 +45,8 @@ class Admission {
   /// Refuses, and has no rule: the state of a call whose request has not arrived.
   Admission() : refusal_(grpc::Status::CANCELLED) {}
 
+  /// Null if no gate has made this admission.
+  const Broker* broker() const;
   bool ok() const { return refusal_.ok(); }
   const grpc::Status& refusal() const { return refusal_; }
   const RpcRule& rule() const { return *rule_; }
@@ -54,6 +56,8 @@ class Admission {
 
   /// For the intake, which has reasons of its own.
   void Refuse(const Error& error);
+  /// With an error of Authorize. One about a topic names it in its detail.
+  void Refuse(const Error& error, const Message& request);
   void Refuse(const grpc::Status& status) { refusal_ = status; }
 
   // The rest REQUIRES: ok().

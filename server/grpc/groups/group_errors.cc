@@ -47,7 +47,8 @@ Error ErrorOf(GroupError error, const std::string& group) {
       return {ErrorCode::kFailedPrecondition,
               the_group +
                   " has members, and the caller is not one of them (any more). A consumer joins "
-                  "again; to reset offsets, wait until the group is empty."};
+                  "again; to reset offsets, wait until the group is empty.",
+              ErrorReason::kGroupHasMembers};
     case GroupError::kFencedEpoch:
     case GroupError::kIllegalGeneration:
       return {ErrorCode::kFailedPrecondition,
@@ -97,7 +98,8 @@ Error ErrorOf(GroupError error, const std::string& group) {
     case GroupError::kNonEmptyGroup:
       return {ErrorCode::kFailedPrecondition,
               the_group +
-                  " has members: stop them first. A static member counts until its session ends."};
+                  " has members: stop them first. A static member counts until its session ends.",
+              ErrorReason::kGroupHasMembers};
     case GroupError::kSubscribed:
       return {ErrorCode::kFailedPrecondition, "Members of the consumer group " + Quoted(group) +
                                                   " read that topic: stop them "

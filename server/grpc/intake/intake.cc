@@ -26,7 +26,7 @@ constexpr troubles::Trouble kTooManyCalls = {
 void AuthorizeFields(const google::protobuf::Message& request, Admission& admission) {
   if (!admission.ok()) return;
   if (const Status allowed = admission.Authorize(request); !allowed.ok()) {
-    admission.Refuse(allowed.error());
+    admission.Refuse(allowed.error(), request);
   }
 }
 

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import json
+import subprocess
 import unittest
 from typing import Any
 
@@ -284,6 +285,27 @@ class OneNodeTest(AccessCase):
             self.admin.call("Log/Produce", topic="open", records=RECORDS)
             self.assertRaisesRegex(Exception, status, reader.receive)
             self.assertEqual(member.send(heartbeat={}).end(), status)
+
+    def test_a_fetch_that_waits_gets_nothing_that_was_written_after_its_right_was_revoked(self) -> None:
+        who, client = self.user("patient", "read:open")
+        offset = self.admin.call("Log/Produce", topic="open", records=RECORDS).base_offset + 1
+        poll = client.open("Log/Fetch").send(topic="open", offset=offset, min_bytes=1, max_wait_ms=50_000).half_close()
+        kcat = subprocess.Popen(["kcat", "-b", self.cluster.address(1, "kafka"), *who.kcat_options(), "-C", "-t", "open",
+                                 "-o", str(offset), "-c", "1", "-X", "fetch.wait.max.ms=50000"],
+                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.addCleanup(kcat.kill)
+        wait_until(lambda: self.cluster.metric("jangada_waiting_fetches") == 2, 40, "both fetches to wait")
+        self.grant(who, "describe:open")
+        self.admin.call("Log/Produce", topic="open", records=RECORDS)
+        self.assertEqual(poll.end(), DENIED)
+        read, complaint = kcat.communicate(timeout=90)
+        self.assertEqual(read, "")
+        self.assertIn("authorization failed", complaint)
+
+    def test_a_refused_read_of_several_topics_names_the_topic_in_its_detail(self) -> None:
+        stream = self.user("choosy", "read:open")[1].open("Log/Consume")
+        stream.send(partitions=[{"topic": "open"}, {"topic": "a-secret"}]).half_close().end()
+        self.assertEqual((stream.detail().reason, stream.detail().topic), ("TOPIC_NOT_AUTHORIZED", "a-secret"))
 
     def test_a_member_commits_only_in_topics_that_it_may_read(self) -> None:
         member = self.user("member", "read:open read:@team")[1].open("ConsumerGroup/Join")

@@ -69,6 +69,13 @@ class Stream:
             return str(error.code().name)
         return "OK"
 
+    def detail(self) -> Any:
+        """The ErrorDetail with which it has ended."""
+        status, detail = (_FACTORY.GetPrototype(_POOL.FindMessageTypeByName(f"jangada.v1.{name}"))
+                          for name in ("RpcStatus", "ErrorDetail"))
+        trailer = dict(self.responses.trailing_metadata())["grpc-status-details-bin"]
+        return detail.FromString(status.FromString(trailer).details[0].value)
+
 
 class RawClient:
     def __init__(self, address: str, who: Identity, own_connection: bool = False) -> None:
