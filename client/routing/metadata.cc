@@ -16,6 +16,18 @@ constexpr int64_t kUnknownTopicGraceUs = 1'000'000;
 /// A leader that failed is tried directly again after so long.
 constexpr int64_t kDetourUs = 30'000'000;
 
+/// The node that answered hears no controller. Or it is in a minority with the controller, and so
+/// may not know the leaders on the other side.
+bool MayBeOutdated(const TopicsView& view) {
+  if (view.controller == 0) return true;
+  if (2 * std::ranges::count_if(view.nodes, &NodeView::live) > std::ssize(view.nodes)) return false;
+  const auto lacks_leader = [&view](const TopicView::Partition& partition) {
+    const auto leader = std::ranges::find(view.nodes, partition.leader, &NodeView::id);
+    return leader == view.nodes.end() || !leader->live;
+  };
+  return !view.topics.empty() && std::ranges::any_of(view.topics.front().partitions, lacks_leader);
+}
+
 }  // namespace
 
 Metadata::Metadata(Executor& loop, Wire& wire, NodeRing& nodes, const ClientOptions& options)
@@ -124,7 +136,7 @@ void Metadata::OnAnswer(const std::string& name, const std::string& node, Reply<
   topic.trouble = reply.ok() ? std::string() : reply.failure().error.message;
   topic.refused = !reply.ok() && IsRefusal(reply.failure());
   if (reply.ok()) {
-    const bool hears = reply.value().controller != 0;
+    const bool hears = !MayBeOutdated(reply.value());
     hears ? nodes_.Answered(node) : nodes_.Failed(node);
     topic.old_answers = hears ? 0 : topic.old_answers + 1;
     // A node that is cut off from the others says what it remembers: rather another's word.

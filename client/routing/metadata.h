@@ -76,7 +76,7 @@ class Metadata {
     MetadataBackoff backoff;
     int64_t asked_at_us = 0;
     int64_t as_of_us = 0;
-    size_t old_answers = 0;  // in a row, of nodes that hear of no controller
+    size_t old_answers = 0;  // in a row, of nodes that may be cut off
     std::string trouble;
     bool refused = false;
     int followers = 0;

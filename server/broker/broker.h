@@ -153,10 +153,20 @@ class Broker {
   /// and much else that may be old.
   std::optional<NodeId> LiveController() const {
     const std::optional<NodeId> leader = ControllerLeader();
-    if (!leader || *leader == self()) return leader;
-    const std::vector<NodeId> live = LiveNodes();
-    return std::find(live.begin(), live.end(), *leader) == live.end() ? std::nullopt : leader;
+    return !leader || *leader == self() || IsLive(*leader) ? leader : std::nullopt;
   }
+  /// Whether a topic that the metadata lacks does not exist. Else this node may not have heard of
+  /// it.
+  bool KnowsAllTopics() const {
+    if (!LiveController()) return false;
+    return CheckNotCutOff().ok() || Nodes()[self()].condition.disk_stalled_ms == 0;
+  }
+  /// As this node's copy of the controller's log has them.
+  virtual std::vector<NodeId> ControllerVoters() const { return {}; }
+  /// kUnavailable with ErrorReason::kCutOff while this node is cut off (cut_off_watch.h). It still
+  /// serves what it can, but must neither keep a client waiting nor have it try here again.
+  virtual Status CheckNotCutOff() const { return {}; }
+  bool IsLive(NodeId node) const { return std::ranges::count(LiveNodes(), node) > 0; }
   /// Nodes heard from recently, this one included.
   virtual std::vector<NodeId> LiveNodes() const = 0;
   /// What the nodes told of themselves, this one included; a node that was never heard from is

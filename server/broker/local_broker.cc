@@ -116,9 +116,17 @@ LocalBroker::LocalBroker(const Context& context)
 
 void LocalBroker::SetController(Controller* controller) { controller_ = controller; }
 
-void LocalBroker::SetNodes(std::map<NodeId, NodeView> nodes) {
+void LocalBroker::SetNodes(std::map<NodeId, NodeView> nodes,
+                           std::vector<NodeId> controller_voters) {
   const std::lock_guard lock(nodes_mutex_);
   nodes_ = std::move(nodes);
+  controller_voters_ = std::move(controller_voters);
+}
+
+void LocalBroker::SetCutOff(Status verdict) {
+  const std::lock_guard lock(nodes_mutex_);
+  is_cut_off_ = !verdict.ok();
+  cut_off_ = std::move(verdict);
 }
 
 Result<GroupId> LocalBroker::GroupOf(const TopicPartition& where) const {
@@ -361,6 +369,17 @@ std::optional<NodeId> LocalBroker::ControllerLeader() const {
   if (controller == nullptr || !controller->is_current()) return std::nullopt;
   const auto hint = leaders_.Find(kControllerGroup);
   return hint ? std::optional(hint->leader) : std::nullopt;
+}
+
+std::vector<NodeId> LocalBroker::ControllerVoters() const {
+  const std::lock_guard lock(nodes_mutex_);
+  return controller_voters_;
+}
+
+Status LocalBroker::CheckNotCutOff() const {
+  if (!is_cut_off_) return {};
+  const std::lock_guard lock(nodes_mutex_);
+  return cut_off_;
 }
 
 std::vector<NodeId> LocalBroker::LiveNodes() const {

@@ -40,7 +40,9 @@ class LocalBroker final : public Broker {
   /// From then on cluster calls are served; nullptr: no longer.
   void SetController(Controller* controller);
   /// Who was heard from, and what they told, as of now.
-  void SetNodes(std::map<NodeId, NodeView> nodes);
+  void SetNodes(std::map<NodeId, NodeView> nodes, std::vector<NodeId> controller_voters);
+  /// What CheckNotCutOff answers from now on.
+  void SetCutOff(Status verdict);
   void SetAwaitsRestore(bool awaits) { awaits_restore_ = awaits; }
   bool AwaitsRestore() const override { return awaits_restore_; }
   void SetAwaitsListing(bool awaits) { awaits_listing_ = awaits; }
@@ -80,6 +82,8 @@ class LocalBroker final : public Broker {
   std::optional<KnownLeader> KnownLeaderOf(const TopicPartition& where) const override;
   std::optional<KnownLeader> RecentLeaderOf(const TopicPartition& where) const override;
   std::optional<NodeId> ControllerLeader() const override;
+  std::vector<NodeId> ControllerVoters() const override;
+  Status CheckNotCutOff() const override;
   std::vector<NodeId> LiveNodes() const override;
   std::map<NodeId, NodeView> Nodes() const override;
   UpgradeView Upgrade() const override;
@@ -137,7 +141,11 @@ class LocalBroker final : public Broker {
   HandoverWait handovers_;
 
   mutable std::mutex nodes_mutex_;
-  std::map<NodeId, NodeView> nodes_;  // guarded by nodes_mutex_
+  // Guarded by nodes_mutex_.
+  std::map<NodeId, NodeView> nodes_;
+  std::vector<NodeId> controller_voters_;
+  Status cut_off_;
+  std::atomic<bool> is_cut_off_ = false;  // so that a sound node's requests take no lock
 };
 
 }  // namespace jangada::server

@@ -65,6 +65,7 @@ struct NodeStatus {
   std::vector<LeaderHint> leaders;
   NodeCondition condition;
   FolderGeneration generation = {};
+  std::vector<NodeId> unheard = {};  // the members whose statuses do not reach `from`
 };
 
 /// A node as this one knows it.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/cluster/fields.h"
+#include "server/controller/lost_disk.h"
 #include "server/controller/nodes.h"
 
 namespace jangada::server {
@@ -238,8 +239,8 @@ BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& a
 Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
                  const PeerIdentity& peer) {
   constexpr uint32_t kNewestProtocol = FeaturesOf(kNewestFeatureLevel).peer_protocol;
-  const auto denied = [](std::string sentence) {
-    return Error{ErrorCode::kPermissionDenied, std::move(sentence)};
+  const auto denied = [](std::string sentence, ErrorReason reason = ErrorReason::kUnspecified) {
+    return Error{ErrorCode::kPermissionDenied, std::move(sentence), reason};
   };
   if (peer.protocol_version > kNewestProtocol) {  // an older one goes by its feature level
     return Error{ErrorCode::kUnsupportedVersion,
@@ -268,14 +269,15 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
   if (metadata != nullptr && !metadata->cluster_id.IsZero()) {
     const NodeInfo* known = metadata->FindNode(peer.node);
     if (known == nullptr) {
-      return denied(Name(peer.node) +
-                    " is not a member of this cluster (any more): if it was removed on purpose, "
-                    "leave it stopped; else run `jangada node add " +
-                    std::to_string(peer.node.value()) + "` to admit it");
+      return denied(
+          Name(peer.node) +
+              " is not a member of this cluster (any more): if it was removed on purpose, "
+              "leave it stopped; else run `jangada node add " +
+              std::to_string(peer.node.value()) + "` to admit it",
+          ErrorReason::kNotAMember);
     }
     if (!known->disk_id.IsZero() && known->disk_id != peer.disk_id) {
-      return denied(Name(peer.node) +
-                    " belongs to this cluster with another disk: " + HowToReplaceDisk(peer.node));
+      return WasReplaced(peer.node);
     }
     return {};
   }

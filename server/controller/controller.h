@@ -60,6 +60,8 @@ class ControllerHost {
   virtual void OnCurrent() = 0;
   /// Some live node told that it is ready to lead the group.
   virtual bool HasReadyLeader(GroupId group) const = 0;
+  /// An error ends the requests that wait for the controller: this node is cut off from it.
+  virtual Status CheckMayAwaitController() const { return {}; }
   /// Checks config keys and values of a topic (server/cluster/topic_config.h).
   virtual Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                                       int32_t replication_factor) const = 0;

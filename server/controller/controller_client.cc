@@ -60,11 +60,12 @@ Answer NotReached(const Error& error) {
 }  // namespace
 
 ControllerClient::ControllerClient(NodeId self, std::vector<NodeId> first_peers, Executor& executor,
-                                   Transport& transport)
+                                   Transport& transport, std::function<Status()> check_may_wait)
     : self_(self),
       first_peers_(std::move(first_peers)),
       executor_(executor),
-      transport_(transport) {}
+      transport_(transport),
+      check_may_wait_(std::move(check_may_wait)) {}
 
 void ControllerClient::Attach(ControllerGroup& group, ControllerLeader& leader) {
   group_ = &group;
@@ -134,6 +135,16 @@ void ControllerClient::Try(const PendingPtr& asked) {
     };
     if (!asked->request) return leader_->ReadBarrier(std::move(on_answer));
     leader_->Handle(*asked->request, std::move(on_answer));
+  } else if (const Status may_wait = check_may_wait_ ? check_may_wait_() : Status();
+             !may_wait.ok() && !IsRegistration(asked->request)) {
+    const Answer refusal =
+        request::Refusal({ErrorCode::kUnavailable, "the cluster's controller has no leader now (" +
+                                                       may_wait.error().message + ")"});
+    // Not at once: the caller may ask again in its callback.
+    executor_.After(kRetryUs, [weak = weak_from_this(), asked, refusal] {
+      const auto self = weak.lock();
+      if (self) self->Finish(asked, asked->unknown_before ? UnknownAfter(refusal) : refusal);
+    });
   } else if (const std::optional<NodeId> whom = WhomToAsk()) {
     Ask(asked, *whom);
   } else {

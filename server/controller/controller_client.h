@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -24,9 +25,10 @@ inline constexpr const char* kControllerRequestMethod = "controller.request";
 
 class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
  public:
-  /// `first_peers`: whom to ask while neither a leader nor metadata is known.
+  /// `first_peers`: whom to ask while neither a leader nor metadata is known. `check_may_wait`: see
+  /// ControllerHost::CheckMayAwaitController; may be empty.
   ControllerClient(NodeId self, std::vector<NodeId> first_peers, Executor& executor,
-                   Transport& transport);
+                   Transport& transport, std::function<Status()> check_may_wait = {});
 
   /// This node has a replica of group 0 from now on; both outlive the client.
   void Attach(ControllerGroup& group, ControllerLeader& leader);
@@ -36,7 +38,8 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   /// `done` once: the leader's answer; at the deadline kUnavailable if the request is surely not
   /// done (kPermissionDenied if the others did not even let this node connect), else kTimeout;
   /// kShuttingDown after Stop. A registration also gets kPermissionDenied if most nodes did not
-  /// let this one connect, whatever became of the attempts at the rest.
+  /// let this one connect, whatever became of the attempts at the rest. Other requests end before
+  /// their deadline if this node is cut off.
   void Submit(request::Request request, int64_t timeout_us, Callback<request::Answer> done);
   /// As Submit, for ControllerLeader::ReadBarrier. kUnsupportedVersion: the node that was asked
   /// runs an older program.
@@ -79,6 +82,7 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   const std::vector<NodeId> first_peers_;
   Executor& executor_;
   Transport& transport_;
+  const std::function<Status()> check_may_wait_;
   ControllerGroup* group_ = nullptr;
   ControllerLeader* leader_ = nullptr;
 

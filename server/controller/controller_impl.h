@@ -28,8 +28,9 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   Impl(Options options, const Context& context)
       : options(std::move(options)),
         context(context),
-        client(std::make_shared<ControllerClient>(this->options.self.id, this->options.first_peers,
-                                                  context.executor, context.transport)),
+        client(std::make_shared<ControllerClient>(
+            this->options.self.id, this->options.first_peers, context.executor, context.transport,
+            [&host = context.host] { return host.CheckMayAwaitController(); })),
         random(this->options.seed) {}
 
   // Constant after construction (group, machine, leader: after Start).
@@ -90,9 +91,9 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   void RegisterIfOutdated();
   void NoteVersion();
   bool HoldsNothing() const;
-  bool HearsNobody() const;
+  bool HearsNoMajority() const;
   void EndIfForgotten();
-  void EndForgotten(const std::string& refusal);
+  void EndForgotten(const request::Answer& refusal);
 
   void PostMaintenance();
   void ArmMaintenance();

@@ -301,7 +301,10 @@ void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done
 // ---- maintenance ----
 
 void ControllerLeader::DoMaintenance(bool news) {
-  if (!group_.IsReadyLeader()) return newcomers_.Clear();
+  if (!group_.IsReadyLeader()) {
+    absences_.Clear();
+    return newcomers_.Clear();
+  }
   AdjustMembership();
   FinalizeIfDue();
   // A refused record makes a metadata version too: it must not be tried again at once because of
@@ -403,12 +406,27 @@ std::optional<record::Body> ControllerLeader::NextTask() {
   return record::ChangeReplicas{std::move(changes)};
 }
 
+VoterView ControllerLeader::LookAtVoters(const raft::RaftStatus& status) {
+  const int64_t now_us = context_.executor.NowUs();
+  const Liveness& liveness = context_.liveness;
+  VoterView view{.voters = status.membership.membership.voters,
+                 .live = liveness.LiveNodes(now_us),
+                 .leader = options_.self.id};
+  std::vector<NodeId> absent = view.voters;
+  std::erase(absent, options_.self.id);
+  for (const auto& [id, node] : liveness.Nodes(now_us)) {
+    if (node.live && node.condition.disk_stalled_ms == 0) std::erase(absent, id);
+    if (liveness.MayLead(id, now_us) && IsCaughtUp(status, id)) view.ready.push_back(id);
+  }
+  view.dead = absences_.Update(absent, now_us);
+  return view;
+}
+
 void ControllerLeader::AdjustMembership() {
   if (state_->membership_change_under_way || metadata().cluster_id.IsZero()) return;
   const int64_t now_us = context_.executor.NowUs();
   const raft::RaftStatus status = group_.status();
-  ControllerMembers members = PlaceController(metadata(), status.membership.membership.voters,
-                                              context_.liveness.LiveNodes(now_us));
+  ControllerMembers members = PlaceController(metadata(), LookAtVoters(status));
   if (members.voters.empty()) return;
   const auto is_live = [&](NodeId node) { return context_.liveness.IsLive(node, now_us); };
   const MembershipStep step = NextMembershipStep(

@@ -14,6 +14,7 @@
 
 #include "base/random.h"
 #include "server/controller/controller.h"
+#include "server/controller/controller_members.h"
 #include "server/controller/newcomers.h"
 #include "server/controller/placement.h"
 #include "server/controller/records.h"
@@ -95,6 +96,7 @@ class ControllerLeader {
   void FinalizeIfDue();
   std::optional<record::Body> NextPurge();
   std::optional<record::Body> NextTask();
+  VoterView LookAtVoters(const raft::RaftStatus& status);
   void AdjustMembership();
 
   const ClusterMetadata& metadata() const { return *machine_.metadata(); }
@@ -108,6 +110,7 @@ class ControllerLeader {
   Random random_;
   int64_t reclaiming_until_us_ = 0;  // see PlanPurge
   Newcomers newcomers_;
+  VoterAbsences absences_;
   TransferBackoff transfers_;
   std::shared_ptr<State> state_ = std::make_shared<State>();  // callbacks may outlive this
 };

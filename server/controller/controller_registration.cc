@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "server/controller/controller_impl.h"
+#include "server/controller/lost_disk.h"
 #include "server/controller/placement.h"
 
 namespace jangada::server {
@@ -29,10 +30,24 @@ auto WhereIs(const NodeInfo& node) {
   return std::tie(node.rack, node.peer, node.grpc, node.kafka, node.http, node.kafka_listeners);
 }
 
-/// Peers refuse with one code for many reasons, such as a folder of another cluster. Only the
-/// sentence of AdmitPeer, which all releases share, tells that this node is not known.
-bool SaysNoMember(const Answer& refusal) {
-  return refusal.message.find(" is not a member of this cluster") != std::string::npos;
+/// Peers refuse with one code for many reasons, such as a folder of another cluster. Older programs
+/// and the controller's own answers name no reason, so there only the sentence tells.
+ErrorReason ReasonOf(const Answer& refusal) {
+  if (refusal.reason != ErrorReason::kUnspecified) return refusal.reason;
+  const auto says = [&](const char* words) {
+    return refusal.message.find(words) != std::string::npos;
+  };
+  if (says(" is not a member of this cluster")) return ErrorReason::kNotAMember;
+  const bool is_replaced = says(" with another disk: ") || says(" was replaced by an empty one");
+  return is_replaced ? ErrorReason::kReplaced : ErrorReason::kUnspecified;
+}
+
+/// The sentence with which a node ends. That of an older program would advise removing the
+/// successor of a replaced node.
+Error EndOf(NodeId self, const Answer& refusal) {
+  const bool advises_removal = refusal.message.find("node remove") != std::string::npos;
+  if (ReasonOf(refusal) == ErrorReason::kReplaced && advises_removal) return WasReplaced(self);
+  return {ErrorCode::kPermissionDenied, refusal.message};
 }
 
 }  // namespace
@@ -50,7 +65,7 @@ void Controller::Impl::Register() {
       return;
     }
     if (*answer.error == ErrorCode::kPermissionDenied) {
-      return context.host.OnRefused({*answer.error, answer.message});
+      return context.host.OnRefused(EndOf(options.self.id, answer));
     }
     if (*answer.error == ErrorCode::kShuttingDown) return;
     log::Info("still registering node={} reason=\"{}\"", options.self.id.value(), answer.message);
@@ -92,9 +107,11 @@ bool Controller::Impl::HoldsNothing() const {
          metadata->version >= replay_until && !HoldsPartitions(*metadata, self);
 }
 
-/// A node that was forgotten while it was frozen or cut off hears from no other node any more.
-bool Controller::Impl::HearsNobody() const {
-  return registered && metadata->nodes.size() > 1 && context.liveness.LiveNodes(Now()).size() == 1;
+/// The others no longer talk to a node that was forgotten or replaced while it was frozen or cut
+/// off. It may still hear those that shared its fate.
+bool Controller::Impl::HearsNoMajority() const {
+  return registered && metadata->nodes.size() > 1 &&
+         2 * context.liveness.LiveNodes(Now()).size() <= metadata->nodes.size();
 }
 
 /// It may end when it is no member of group 0 any more, which its own log may never tell it. The
@@ -102,16 +119,18 @@ bool Controller::Impl::HearsNobody() const {
 /// ends when that is said a second time: meanwhile it may have been added again.
 void Controller::Impl::EndIfForgotten() {
   if (asks_forgotten) return;
-  if (!HoldsNothing() && !HearsNobody()) {
+  if (!HoldsNothing() && !HearsNoMajority()) {
     forgotten = false;
     return;
   }
   asks_forgotten = true;
   client->Submit(Registration(), kForgottenPatienceUs, [this](const Answer& answer) {
     if (stopped) return;  // possibly by the destructor, on another thread
+    const ErrorReason reason = ReasonOf(answer);
+    const bool is_out = reason == ErrorReason::kNotAMember || reason == ErrorReason::kReplaced;
     const bool refused = answer.error == ErrorCode::kPermissionDenied &&
-                         (HoldsNothing() || (HearsNobody() && SaysNoMember(answer)));
-    if (refused && forgotten) return EndForgotten(answer.message);
+                         (HoldsNothing() || (HearsNoMajority() && is_out));
+    if (refused && forgotten) return EndForgotten(answer);
     if (refused || !answer.error) forgotten = refused;  // other errors say nothing either way
     if (forgotten) CheckWaiting();
     After(refused ? kForgottenGraceUs : kAskForgottenUs, [](Impl& self) {
@@ -122,8 +141,8 @@ void Controller::Impl::EndIfForgotten() {
 }
 
 /// Only the node's own metadata proves that its data is not needed: who refused it may lag.
-void Controller::Impl::EndForgotten(const std::string& refusal) {
-  if (!HoldsNothing()) return context.host.OnRefused({ErrorCode::kPermissionDenied, refusal});
+void Controller::Impl::EndForgotten(const Answer& refusal) {
+  if (!HoldsNothing()) return context.host.OnRefused(EndOf(options.self.id, refusal));
   const std::string name = "node " + std::to_string(options.self.id.value());
   context.host.OnRefused(
       {ErrorCode::kPermissionDenied, name + " was removed from the cluster and holds nothing any "

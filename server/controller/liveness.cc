@@ -9,7 +9,8 @@ namespace jangada::server {
 void Liveness::OnStatus(const NodeStatus& status, int64_t now_us) {
   auto [it, is_new] = signs_.try_emplace(status.from);
   Sign& sign = it->second;
-  if (is_new) heard_.insert(status.from);
+  std::optional<int64_t>& contact_us = contact_us_[status.from];
+  if (std::ranges::count(status.unheard, self_) == 0) contact_us = now_us;
   if (is_new || now_us - sign.last_us > kWindowUs) sign.first_us = now_us;
   if (is_new || status.condition.feature_level != sign.condition.feature_level) {
     sign.level_us = now_us;
@@ -22,8 +23,21 @@ void Liveness::OnRefused(NodeId node) { signs_.erase(node); }
 
 bool Liveness::IsLive(NodeId node, int64_t now_us) const {
   if (node == self_) return true;
-  auto it = signs_.find(node);
+  if (!IsHeard(node, now_us)) return false;
+  // A node that has just come back has not had the time to hear this one.
+  const int64_t first_us = signs_.at(node).first_us;
+  return now_us - std::max(first_us, LastContactUs(node).value_or(first_us)) <= kWindowUs;
+}
+
+bool Liveness::IsHeard(NodeId node, int64_t now_us) const {
+  if (node == self_) return true;
+  const auto it = signs_.find(node);
   return it != signs_.end() && now_us - it->second.last_us <= kWindowUs;
+}
+
+std::optional<int64_t> Liveness::LastContactUs(NodeId node) const {
+  const auto it = contact_us_.find(node);
+  return it == contact_us_.end() ? std::nullopt : it->second;
 }
 
 bool Liveness::IsFit(NodeId node, int64_t now_us) const {

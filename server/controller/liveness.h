@@ -1,12 +1,12 @@
-// Liveness: which nodes were heard from lately, and since when without a gap. Fed with NodeStatus
-// arrivals and the executor's clock; decides nothing that could harm if it is wrong (placement and
-// patience only, never votes). Owned by one executor.
+// Liveness: which nodes were heard from lately, and since when without a gap. A node that is heard
+// but keeps saying that it does not hear this one is not live either. Fed with NodeStatus arrivals
+// and the executor's clock; decides nothing that could harm if it is wrong (placement and patience
+// only, never votes). Owned by one executor.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "base/ids.h"
@@ -27,8 +27,12 @@ class Liveness {
 
   /// This node itself is always live.
   bool IsLive(NodeId node, int64_t now_us) const;
+  /// Its statuses arrive, whether or not it hears this node.
+  bool IsHeard(NodeId node, int64_t now_us) const;
+  /// When it last sent a status that did not call this node unheard; nullopt: never.
+  std::optional<int64_t> LastContactUs(NodeId node) const;
   /// It was live at some time since this node started.
-  bool WasHeard(NodeId node) const { return node == self_ || heard_.contains(node); }
+  bool WasHeard(NodeId node) const { return node == self_ || contact_us_.contains(node); }
   /// Live, and not being stopped: fit to get a leadership or a replica.
   bool IsFit(NodeId node, int64_t now_us) const;
   /// Fit, and with a disk that works and has room for produced records: fit to lead.
@@ -59,7 +63,7 @@ class Liveness {
 
   NodeId self_;
   std::map<NodeId, Sign> signs_;
-  std::set<NodeId> heard_;
+  std::map<NodeId, std::optional<int64_t>> contact_us_;  // of each node that was ever heard
 };
 
 }  // namespace jangada::server

@@ -10,7 +10,16 @@ Status CheckDiskIsNotLost(const ClusterMetadata& metadata, NodeId node, const Uu
   return Error{ErrorCode::kPermissionDenied,
                "this disk of node " + std::to_string(node.value()) +
                    " was replaced by an empty one and is refused permanently: start the node with "
-                   "its new disk, or with an empty data_dir"};
+                   "its new disk, or with an empty data_dir",
+               ErrorReason::kReplaced};
+}
+
+Error WasReplaced(NodeId node) {
+  return {ErrorCode::kPermissionDenied,
+          "node " + std::to_string(node.value()) +
+              " was replaced: it belongs to this cluster with another disk now, so leave this "
+              "process stopped, or correct its data_dir",
+          ErrorReason::kReplaced};
 }
 
 std::vector<GroupId> GroupsOf(const ClusterMetadata& metadata, NodeId node) {

@@ -19,6 +19,9 @@ namespace jangada::server {
 /// it.
 Status CheckDiskIsNotLost(const ClusterMetadata& metadata, NodeId node, const Uuid& disk);
 
+/// The refusal of a node that comes with data of this cluster, and whose id another disk has taken.
+Error WasReplaced(NodeId node);
+
 /// The groups, those in the trash included, of which `node` is or may still be a member.
 std::vector<GroupId> GroupsOf(const ClusterMetadata& metadata, NodeId node);
 

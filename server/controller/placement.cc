@@ -335,38 +335,4 @@ bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node) {
   return false;
 }
 
-ControllerMembers PlaceController(const ClusterMetadata& metadata,
-                                  const std::vector<NodeId>& present_voters,
-                                  const std::vector<NodeId>& fit) {
-  std::vector<NodeId> staying;
-  std::vector<NodeId> handing_over;
-  for (const auto& [id, node] : metadata.nodes) {
-    if (node.disk_id.IsZero()) continue;
-    if (!node.removing) {
-      staying.push_back(id);
-    } else if (HoldsPartitions(metadata, id)) {
-      handing_over.push_back(id);
-    }
-  }
-  size_t wanted = std::min(staying.size(), kMaxControllerVoters);
-  if (wanted % 2 == 0 && wanted > 0) --wanted;  // an even voter adds no fault that can be survived
-
-  ControllerMembers members;
-  for (const NodeId node : staying) {
-    if (members.voters.size() == kMaxControllerVoters) break;
-    if (Contains(present_voters, node)) members.voters.push_back(node);
-  }
-  for (const NodeId node : staying) {
-    if (members.voters.size() >= wanted) break;
-    if (!Contains(members.voters, node) && Contains(fit, node)) members.voters.push_back(node);
-  }
-  std::sort(members.voters.begin(), members.voters.end());
-  for (const NodeId node : staying) {
-    if (!Contains(members.voters, node)) members.learners.push_back(node);
-  }
-  members.learners.insert(members.learners.end(), handing_over.begin(), handing_over.end());
-  std::sort(members.learners.begin(), members.learners.end());
-  return members;
-}
-
 }  // namespace jangada::server

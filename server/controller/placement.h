@@ -70,17 +70,4 @@ bool HasStandIns(const ClusterMetadata& metadata);
 /// Whether some partition has `node` as a replica, or as one that is leaving.
 bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node);
 
-/// Who should belong to group 0: every registered node, up to kMaxControllerVoters of them as
-/// voters. Voters stay voters while they can; a voter is added only to reach an odd number (or to
-/// replace one). A node that is being removed stays a learner while it holds partitions: it must
-/// see what to hand over.
-struct ControllerMembers {
-  std::vector<NodeId> voters;
-  std::vector<NodeId> learners;
-};
-inline constexpr size_t kMaxControllerVoters = 5;
-ControllerMembers PlaceController(const ClusterMetadata& metadata,
-                                  const std::vector<NodeId>& present_voters,
-                                  const std::vector<NodeId>& fit);
-
 }  // namespace jangada::server

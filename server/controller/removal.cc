@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "server/controller/controller_members.h"
 #include "server/controller/nodes.h"
 
 namespace jangada::server {
@@ -101,7 +102,8 @@ Status CheckController(NodeId node, const RemovalView& view) {
   const auto leaving = without.nodes.find(node);
   if (leaving == without.nodes.end() || !Contains(view.controller_voters, node)) return {};
   leaving->second.removing = true;
-  const ControllerMembers members = PlaceController(without, view.controller_voters, view.live);
+  const ControllerMembers members =
+      PlaceController(without, {.voters = view.controller_voters, .live = view.live});
   const Quorum later(members.voters, view.live);
   if (members.voters.empty() || later.holds()) return {};
   return NoMajorityWithout(node, later.Of("voters of the controller"));

@@ -35,6 +35,7 @@ Answer Refusal(const Error& error) {
   Answer answer;
   answer.error = error.code;
   answer.message = error.message;
+  answer.reason = error.reason;
   return answer;
 }
 

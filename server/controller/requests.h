@@ -217,6 +217,8 @@ struct Answer {
   int64_t value = 0;             // the first of the producer ids; the cluster's feature level
   uint64_t version = 0;          // done: visible in metadata from this version on
   std::optional<NodeId> leader;  // kNotLeader: who may lead
+  /// Of a peer that refused the connection. The leader's own answers cannot carry one.
+  ErrorReason reason = ErrorReason::kUnspecified;
   static void Fields(auto& m, auto& v) {
     v(m.error), v(m.message), v(m.value), v(m.version), v(m.leader);
   }

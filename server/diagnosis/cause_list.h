@@ -54,6 +54,10 @@ std::string Named(const Nodes& nodes);
 /// The number and `text`, whose "{has|have}" follow it: "1,014 partitions have".
 std::string Counted(int64_t count, const std::string& text);
 
+/// The impact of the nodes `absent`. It goes on to say so if the controller needs all other voters.
+std::string WithControllerRisk(const std::string& impact, const Nodes& absent,
+                               const Assessment& all);
+
 // The rules, in the order in which causes explain each other.
 void FindSecondClusters(const Assessment& all, CauseList& causes);
 void FindNodeCauses(const Assessment& all, CauseList& causes);
@@ -61,6 +65,7 @@ void FindSlowCauses(const Assessment& all, CauseList& causes);
 void FindReportedTroubles(const Assessment& all, CauseList& causes);
 void FindBadListeners(const Assessment& all, CauseList& causes);
 void FindDifferentOptions(const Assessment& all, CauseList& causes);
+void FindControllerInOneRack(const Assessment& all, CauseList& causes);
 void FindClusterCauses(const Assessment& all, CauseList& causes);
 void FindTransactionCauses(const Assessment& all, CauseList& causes);
 void FindCompactionCauses(const Assessment& all, CauseList& causes);

@@ -268,6 +268,7 @@ void FindClusterCauses(const Assessment& all, CauseList& causes) {
   if (!causes.IsHealthy()) return;  // advice can wait until the incident is over
   FindUpgrade(all, causes);
   FindIdleNodes(all, causes);
+  FindControllerInOneRack(all, causes);
   FindSingleCopies(all, causes);
   FindPairs(all, causes);
 }

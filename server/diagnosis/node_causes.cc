@@ -39,7 +39,7 @@ void AddImpact(const Assessment& all, Finding& finding) {
         at_risk, "{partition becomes|partitions become} unavailable if one more node fails"));
   }
   if (fewer > 0) parts.push_back(Counted(fewer, "{partition is|partitions are} short of replicas"));
-  finding.impact = Listed(std::move(parts));
+  finding.impact = WithControllerRisk(Listed(std::move(parts)), finding.nodes, all);
   finding.partitions = stopped + at_risk + fewer;
 }
 

@@ -1,7 +1,8 @@
 // Call: one request under way, as its handler sees it: what it asks, and the way back. A handler
 // takes it by value and ends it, at once or later and on any thread, by one of Answer,
 // AnswerNothing and Close. A call that is dropped closes its connection: its client must not wait
-// for ever.
+// for ever. So does an answer of a node that is cut off, if its client would ask that node again:
+// Kafka has no error that means "ask another broker".
 #pragma once
 
 #include <memory>
@@ -27,6 +28,7 @@ struct Reply {
   BudgetShare held;                              // given back when the frame has left
   std::vector<ProduceOrder::Place> places = {};  // as long
   AnswerBudget::Share records = {};              // as long, and in the place of `held`
+  bool sends_on = false;  // `close` is no fault of the client's: it is to turn to another node
 };
 
 /// A request that was cut from its connection and whose head was read.
@@ -95,8 +97,16 @@ class Call {
 
   void Answer(const Response& response, AnswerBudget::Share records = {}) {
     EncodedResponse encoded = Encode(response);
-    Finish({.frame = std::move(encoded.frame), .records = std::move(records)}, encoded.names_error);
+    Reply reply{.frame = std::move(encoded.frame), .records = std::move(records)};
+    if (encoded.says_retry_here && !keeps_connection_) {
+      const Status may_retry = broker().CheckNotCutOff();
+      reply.sends_on = !may_retry.ok();
+      if (reply.sends_on) reply.close = may_retry.error().message;
+    }
+    Finish(std::move(reply), encoded.names_error);
   }
+  /// The answer leaves the connection open, even if this node is cut off.
+  void KeepConnection() { keeps_connection_ = true; }
   /// `places`: they are kept until the response has left.
   void Answer(const Response& response, std::vector<ProduceOrder::Place> places) {
     EncodedResponse encoded = Encode(response);
@@ -137,6 +147,7 @@ class Call {
   std::shared_ptr<Connection> connection_;
   std::optional<CallerKey> turn_;
   std::vector<Amendment> amendments_;
+  bool keeps_connection_ = false;
   Callback<Reply> done_;
 };
 

@@ -4,6 +4,7 @@ jangada_library(jangada_node_services
     peers/peer_directory.cc peers/peer_dispatcher.cc peers/status_publisher.cc upkeep/copy_checker.cc upkeep/scrubber.cc
   COLD_SOURCES controller_recovery.cc adapters/local_admin.cc adapters/local_recovery.cc checks/catch_up_check.cc
     drain/drain.cc drain/stop_check.cc drain/stop_obstacle.cc identity/saved_identity.cc upkeep/damaged_store_remover.cc
+    peers/cut_off_watch.cc node_services_peers.cc
     upkeep/eraser.cc upkeep/upkeep.cc identity/node_use.cc identity/second_cluster_guard.cc node_services_identity.cc
   PUBLIC jangada_backup jangada_broker jangada_data_folder jangada_dynamic_config jangada_storage
   PRIVATE jangada_log)

@@ -83,7 +83,8 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                                .election_timeout_ms = config_.raft.election_timeout_ms,
                                .rollback_guard = rollback_guard_,
                                .commit = surroundings.commit,
-                               .has_bucket = bucket_ != nullptr},
+                               .has_bucket = bucket_ != nullptr,
+                               .unheard = [this] { return UnheardNodes(); }},
       [this] { OnStatusRound(); });
   drain_ = std::make_unique<server::Drain>(
       server::Drain::Context{.executor = controller_shard(),
@@ -130,26 +131,17 @@ BackupAdmin& NodeServices::backup() { return *backup_; }
 
 void NodeServices::OnStatusRound() {
   if (on_status_round_) on_status_round_();
-  if (!controller_services_) return;
+  if (!controller_services_) return LookAtNodes();
   controller_services_->NoteCurrency();
-  broker_->SetNodes(LookAtNodes());
+  LookAtNodes();
   leaders_.EraseDeleted(*metadata_.Get());
   drain_->HandOverIfUnfit();
   if (store_->may_have_lost_groups()) CheckIfInSyncAgain();
 }
 
-std::map<NodeId, NodeView> NodeServices::LookAtNodes() {
-  std::map<NodeId, NodeView> nodes =
-      controller_services_->liveness().Nodes(controller_shard().NowUs());
-  nodes[config_.self()] = {.live = true, .condition = publisher_->Condition()};
-  // Old metadata may know too few nodes.
-  clocks_->Look(
-      &nodes, controller_services_->controller().is_current() ? metadata_.Get()->nodes.size() : 0);
-  return nodes;
-}
-
 void NodeServices::Open() {
   network_->SetPeers(peers_.Addresses());
+  cut_off_ = std::make_unique<CutOffWatch>(config_.self(), controller_shard().NowUs());
   publisher_->Start();
   upkeep_->Start();
   FindCluster();
@@ -281,14 +273,6 @@ Status NodeServices::CheckRollback(const PeerIdentity& peer) {
   return checked;
 }
 
-void NodeServices::OnPeerStatus(const NodeStatus& status) {
-  // Kafka's Metadata names only live leaders, so a node that starts must not wait for its round.
-  if (std::ranges::count(broker_->LiveNodes(), status.from) == 0) broker_->SetNodes(LookAtNodes());
-  broker_->handovers().OnStatus(status);
-  if (rollback_guard_ == nullptr || !rollback_guard_->Learn(status.from, status.generation)) return;
-  network_->SetIdentity(IdentityForPeers());
-}
-
 void NodeServices::LearnPeersFromLog(raft::IndexRange range) {
   if (range.first > range.last) return;
   store_->Read(kControllerGroup, range, kReadBytes, controller_shard(),
@@ -338,13 +322,6 @@ void NodeServices::OnRoleChange(GroupId, const raft::RoleChange& change, bool re
   } else if (const auto known = leaders_.Find(kControllerGroup)) {
     leaders_.Forget(kControllerGroup, change.term, known->leader);
   }
-}
-
-/// Nobody takes back what a node told before it fell silent, unless another one is elected.
-bool NodeServices::HasReadyLeader(GroupId group) const {
-  const auto hint = leaders_.Find(group);
-  const int64_t now_us = replicas_->controller_host().shard().NowUs();
-  return hint && controller_services_->liveness().IsLive(hint->leader, now_us);
 }
 
 Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::string>& configs,

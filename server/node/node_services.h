@@ -27,6 +27,7 @@
 #include "server/node/identity/saved_identity.h"
 #include "server/node/identity/second_cluster_guard.h"
 #include "server/node/peers/clock_watch.h"
+#include "server/node/peers/cut_off_watch.h"
 #include "server/node/peers/peer_directory.h"
 #include "server/node/peers/peer_dispatcher.h"
 #include "server/node/peers/status_publisher.h"
@@ -137,6 +138,7 @@ class NodeServices final : public ReplicasObserver,
   void OnMetadata(ClusterMetadataPtr metadata) override;
   void OnCurrent() override;
   bool HasReadyLeader(GroupId group) const override;
+  Status CheckMayAwaitController() const override;
   Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                               int32_t replication_factor) const override;
   TrashPolicy CurrentTrashPolicy() const override;
@@ -157,8 +159,11 @@ class NodeServices final : public ReplicasObserver,
   void FindCluster();
   void StartController(const NodeIdentity& identity);
   void OnStatusRound();
-  /// What each node told last, this one included, and whose clock is off.
-  std::map<NodeId, NodeView> LookAtNodes();
+  /// Tells the broker what each node told last, whose clock is off, and whether this one is cut
+  /// off.
+  void LookAtNodes();
+  std::vector<NodeId> Members() const;
+  std::vector<NodeId> UnheardNodes() const;
   /// After the disk lost whole groups: once all that the cluster knows of here are repaired, a new
   /// group is only new again.
   void CheckIfInSyncAgain();
@@ -207,6 +212,7 @@ class NodeServices final : public ReplicasObserver,
   std::unique_ptr<server::Drain> drain_;                     // owned by the controller's executor
   std::unique_ptr<Upkeep> upkeep_;                           // owned by the controller's executor
   std::unique_ptr<ClockWatch> clocks_;                       // owned by the controller's executor
+  std::unique_ptr<CutOffWatch> cut_off_;                     // owned by the controller's executor
   std::unique_ptr<BootstrapDriver> bootstrap_;               // owned by the controller's executor
   std::unique_ptr<ControllerServices> controller_services_;  // owned by the controller's executor
   bool closed_ = false;                                      // likewise

@@ -151,6 +151,7 @@ void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   out->set_has_bucket(condition.has_bucket);
   if (condition.link_stalls) out->set_link_stalls(*condition.link_stalls);
   out->set_bad_link(condition.bad_link);
+  for (const NodeId node : status.unheard) out->add_unheard_nodes(node.value());
   if (status.generation.lineage.IsZero()) return;
   EncodeGeneration(status.generation, out->mutable_generation());
 }
@@ -337,6 +338,7 @@ std::optional<NodeStatus> DecodeStatus(NodeId from, const v1::PeerStatus& status
   for (const uint64_t group : status.refilling()) {
     out.condition.repairing.push_back(GroupId(group));
   }
+  for (const int32_t node : status.unheard_nodes()) out.unheard.emplace_back(node);
   out.leaders.reserve(count);
   for (int i = 0; i < count; ++i) {
     if (status.leader(i) < 1) return std::nullopt;
@@ -447,12 +449,14 @@ Incoming DecodeFrame(NodeId from, NodeId to, v1::PeerFrame* frame) {
 void EncodeError(const Error& error, v1::PeerAnswer* out) {
   out->set_error_code(ErrorCodeName(error.code));
   out->set_error_message(error.message);
+  out->set_error_reason(ErrorReasonName(error.reason));
 }
 
 Error DecodeError(const v1::PeerAnswer& answer) {
   for (int code = 0; code <= static_cast<int>(kLastErrorCode); ++code) {
     if (answer.error_code() == ErrorCodeName(static_cast<ErrorCode>(code))) {
-      return Error{static_cast<ErrorCode>(code), answer.error_message()};
+      return Error{static_cast<ErrorCode>(code), answer.error_message(),
+                   ErrorReasonNamed(answer.error_reason())};
     }
   }
   return Error{ErrorCode::kInternal, answer.error_message()};

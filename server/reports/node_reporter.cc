@@ -179,6 +179,7 @@ void NodeReporter::Impl::AddMembers(const ClusterMetadata& metadata,
     Member& member = AddMember(id, sample, report);
     const auto age = [&](const char* condition) { return onsets.Age(condition, member.node_id()); };
     if (info.grpc.port != 0) member.set_grpc_address(info.grpc.ToString());
+    member.set_rack(ToUtf8(info.rack));
     member.set_preferred_leaders(placement.preferred_leaders[id]);
     if (info.disk_id.IsZero()) member.set_unregistered_for_ms(age("unregistered"));
     if (info.removing) member.set_removing_for_ms(age("removing"));
@@ -193,6 +194,7 @@ void NodeReporter::Impl::AddMembers(const ClusterMetadata& metadata,
     NoteHearing(heard || id == broker.self(), known ? kLivenessMs : 0, member);
     if (heard) AddCondition(nodes.at(id), member);
   }
+  for (const NodeId voter : broker.ControllerVoters()) report.add_controller_voters(voter.value());
   if (const auto own = nodes.find(broker.self()); own != nodes.end()) {
     const uint64_t ended = own->second.condition.repaired;
     if (std::exchange(repairs, ended) != ended) repaired_at_ms = sample.uptime_ms;

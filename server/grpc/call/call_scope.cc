@@ -19,6 +19,11 @@ void CallScope::SetCaller(const Admission& admission) {
   owner = admission.owner();
   client_id = admission.client_id();
   turn = admission.turn();
+  broker = admission.broker();
+}
+
+bool CallScope::SendsClientOn() const {
+  return broker != nullptr && !broker->CheckNotCutOff().ok();
 }
 
 void CallScope::MarkForwarded(grpc::ClientContext* context) const {

@@ -12,6 +12,10 @@
 #include "base/workers.h"
 #include "server/grpc/call/timer.h"
 
+namespace jangada::server {
+class Broker;
+}
+
 namespace jangada::server::grpc_api {
 
 inline constexpr char kForwardedKey[] = "jangada-forwarded";
@@ -33,9 +37,10 @@ struct CallScope {
   std::shared_ptr<CancellationToken> cancellation;
   /// The host of a client without a name: another node applies its own rules to such a call.
   std::optional<std::string> anonymous_client = std::nullopt;
-  std::string owner = {};      // see Admission::owner
-  std::string client_id = {};  // see kClientIdKey
-  CallerKey turn = 0;          // at the workers
+  std::string owner = {};          // see Admission::owner
+  std::string client_id = {};      // see kClientIdKey
+  CallerKey turn = 0;              // at the workers
+  const Broker* broker = nullptr;  // null: the node calls for itself, and not for a client
 
   void SetCaller(const Admission& admission);
   /// Marks a call to another node as made for this one.
@@ -43,6 +48,8 @@ struct CallScope {
 
   /// Answer from this node alone, and at once if it does not lead.
   bool local_only() const { return forwarded || no_forward; }
+  /// This node is cut off, so the client must not wait here for other nodes.
+  bool SendsClientOn() const;
   int64_t MicrosLeft() const { return MicrosUntil(deadline); }
   CallScope WithDeadline(TimePoint other) const {
     CallScope scope = *this;

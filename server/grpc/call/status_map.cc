@@ -1,5 +1,8 @@
 #include "server/grpc/call/status_map.h"
 
+#include <string>
+#include <utility>
+
 #include "base/check.h"
 #include "base/cut_text.h"
 #include "base/unsent_call.h"
@@ -29,12 +32,27 @@ void NameLeader(v1::ErrorDetail* detail, const TopicPartition& where, const Brok
 
 /// A node that knows no leader of the controller, as each does for a moment after its start, may
 /// not know of a topic what was decided long ago: it must not say that there is none.
-Error Told(const Error& error, const Broker& broker) {
-  if (error.code != ErrorCode::kUnknownTopic || broker.LiveController()) return error;
+Error UnlessTopicMayExist(const Error& error, const Broker& broker) {
+  if (error.code != ErrorCode::kUnknownTopic || broker.KnowsAllTopics()) return error;
   return {
       ErrorCode::kUnavailable,
       "This node has not heard from the cluster's controller which topics there are: nothing was "
       "done; try again shortly."};
+}
+
+/// Whatever a client would try again at this node leads it to another one, if this one is cut off.
+Error Told(const Error& error, const Broker& broker) {
+  Error told = UnlessTopicMayExist(error, broker);
+  const bool awaits_leader =
+      told.code == ErrorCode::kNotLeader || told.code == ErrorCode::kUnavailable;
+  if (!awaits_leader && told.code != ErrorCode::kTimeout) return told;
+  const Status may_retry = broker.CheckNotCutOff();
+  if (may_retry.ok()) return told;
+  const std::string& advice = may_retry.error().message;
+  if (told.message.find(advice) == std::string::npos)
+    told.message = advice + " (" + told.message + ")";
+  return {awaits_leader ? ErrorCode::kUnavailable : told.code, std::move(told.message),
+          ErrorReason::kCutOff};
 }
 
 grpc::Status WithDetail(grpc::StatusCode code, const v1::ErrorDetail& detail) {
@@ -90,6 +108,7 @@ v1::ErrorDetail DetailOf(const Error& error, const TopicPartition* where, const 
   v1::ErrorDetail detail;
   detail.set_code(ErrorCodeName(told.code));
   detail.set_message(CutText(ToUtf8(told.message), kMaxMessageBytes));
+  detail.set_reason(ErrorReasonName(told.reason));
   detail.set_fate(presentation.fate);
   detail.set_retriable(presentation.retriable);
   if (where != nullptr) {
@@ -132,7 +151,10 @@ Error ErrorFrom(const grpc::Status& status) {
   CHECK(!status.ok());
   if (const auto detail = DetailFrom(status)) {
     const auto code = CodeNamed(detail->code());
-    return {code.value_or(ErrorCode::kInternal), detail->message()};
+    ErrorReason reason = ErrorReasonNamed(detail->reason());
+    if (reason == ErrorReason::kCutOff)
+      reason = ErrorReason::kUnspecified;  // true of that node alone
+    return {code.value_or(ErrorCode::kInternal), detail->message(), reason};
   }
   switch (status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE:

@@ -60,9 +60,12 @@ void ForwardedPolls::CheckLeaders() {
     const std::lock_guard lock(mutex_);
     has_timer_ = !polls_.empty();
     if (!has_timer_) return;
+    const bool is_cut_off = !broker_.CheckNotCutOff().ok();
     for (const Poll& poll : polls_) {
       const std::optional<NodeId> leader = broker_.LeaderOf(poll.where);
-      if (leader && *leader != poll.leader) outdated.push_back(poll.cancellation);
+      const bool is_replaced = leader && *leader != poll.leader;
+      if (is_replaced || (is_cut_off && !broker_.IsLive(poll.leader)))
+        outdated.push_back(poll.cancellation);
     }
   }
   for (const auto& cancellation : outdated) cancellation->Cancel();

@@ -1,6 +1,6 @@
 // ForwardedPolls: the long polls that wait at other nodes. A leader that hangs never says that it
-// was replaced, so one timer checks all polls, and ends those whose partition has another leader.
-// Any thread.
+// was replaced, so one timer checks all polls, and ends those whose partition has another leader,
+// or from whose leader this node is cut off. Any thread.
 #pragma once
 
 #include <list>

@@ -118,6 +118,8 @@ void FetchBehindDeletedHole(Broker& broker, FetchRequest request, Error out_of_r
 
 std::shared_ptr<Peer> ForwardingBroker::Remote(std::optional<NodeId> node, const CallScope& scope) {
   if (scope.local_only() || !node || *node == broker_.self()) return nullptr;
+  // A node that is cut off remembers leaders at which a call would only wait for its deadline.
+  if (scope.SendsClientOn() && !broker_.IsLive(*node)) return nullptr;
   const ClusterMetadataPtr metadata = broker_.metadata();
   const NodeInfo* info = metadata->FindNode(*node);
   if (info == nullptr || info->grpc.port == 0) return nullptr;

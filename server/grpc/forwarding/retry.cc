@@ -33,7 +33,8 @@ class RetryLoop : public std::enable_shared_from_this<RetryLoop> {
 
   /// "Ask its leader" is no advice for a client that left the search for it to this node.
   Error Explained(Error error) const {
-    if (error.code != ErrorCode::kNotLeader || scope_.forwarded || scope_.no_forward) return error;
+    if (error.code != ErrorCode::kNotLeader || scope_.local_only() || scope_.SendsClientOn())
+      return error;
     error.message = "No leader was found in time, and `jangada status` tells why; last answer: " +
                     error.message;
     return error;
@@ -56,7 +57,7 @@ bool MayRetry(ErrorCode code, const CallScope& scope, TimePoint began, bool idem
   if (scope.forwarded || scope.cancellation->cancelled() || scope.MicrosLeft() <= 0) return false;
   // This node may not have heard yet of a topic that another one has just created.
   if (code == ErrorCode::kUnknownTopic) return -MicrosUntil(began) < kUnknownTopicGraceUs;
-  if (scope.no_forward) return false;
+  if (scope.no_forward || scope.SendsClientOn()) return false;
   return AwaitsLeader(code) || (idempotent && FateUnknown(code));
 }
 

@@ -1,6 +1,7 @@
 // Retry: the retry loop of the gRPC API, and its rules. A call is retried until its deadline if it
 // was certainly not applied (no leader yet, the wrong one, an unreachable node). An idempotent call
-// (a read, a batch with a producer id) is also retried if its outcome is unknown. Any thread.
+// (a read, a batch with a producer id) is also retried if its outcome is unknown. A node that is
+// cut off retries nothing. Any thread.
 #pragma once
 
 #include <algorithm>

@@ -214,7 +214,11 @@ void QueueStreamCall::Tick() {
   worker_->OnTick();
   if (++ticks_ % kTicksBetweenKeepalives != 0 || ending_ || !subscription_.has_subscribe()) return;
   if (!std::exchange(has_written_, false)) is_keepalive_due_ = true;
-  if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) End(allowed, std::nullopt);
+  if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) return End(allowed, std::nullopt);
+  if (const Status may_wait = shared_.broker.CheckNotCutOff();
+      !may_wait.ok() && !worker_->ReachesAllLeaders()) {
+    End(StatusOf(may_wait.error(), nullptr, shared_.broker), std::nullopt, kLastAnswersOfStopUs);
+  }
 }
 
 // ---- writing, and the end ----

@@ -37,6 +37,7 @@ class QueueWorker {
   const Status& failure() const { return failure_; }
   /// Settlements that are not answered yet.
   size_t unanswered() const { return sender_.others() + (is_signing_off_ ? 1 : 0); }
+  bool ReachesAllLeaders() const { return feed_.ReachesAllLeaders(); }
   bool is_acquiring() const { return feed_.is_acquiring(); }
 
  private:

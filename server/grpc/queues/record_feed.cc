@@ -70,6 +70,14 @@ void RecordFeed::OnTick() {
   }
 }
 
+bool RecordFeed::ReachesAllLeaders() const {
+  const Broker& broker = context_.shared.broker;
+  return !partitions_.empty() && std::ranges::all_of(partitions_, [&broker](const auto& partition) {
+    const std::optional<NodeId> leader = broker.LeaderOf(partition.first);
+    return leader && broker.IsLive(*leader);
+  });
+}
+
 void RecordFeed::Set(const TopicPartition& where, State state) {
   Source& source = partitions_.at(where);
   source.state = state;

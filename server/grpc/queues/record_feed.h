@@ -38,6 +38,8 @@ class RecordFeed {
   void Acquire(int32_t room);
   /// Partitions that have failed are tried again.
   void OnTick();
+  /// It has partitions, and this node is in contact with the leader of each.
+  bool ReachesAllLeaders() const;
   bool is_acquiring() const { return acquiring_.is_set(); }
 
  private:

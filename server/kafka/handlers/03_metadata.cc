@@ -4,6 +4,7 @@
 // LEADER_NOT_AVAILABLE and asks again. A partition's leader epoch is the Raft term of its leader.
 // Topics that the caller may not describe are left out of the full list; asked for by name, they
 // get the same error whether or not they exist.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
@@ -25,6 +26,10 @@ using security::Resource;
 constexpr int16_t kFirstMetadataWithIds = 10;  // in the response, and as a field of the request
 constexpr int16_t kFirstLookupById = 12;       // ... that is looked at
 constexpr int64_t kCreateUs = 5'000'000;       // then the client asks again
+
+/// A node that is cut off closes a connection on which it names some leaders only at this age. A
+/// client can use those partitions in between, and librdkafka's backoff starts again at its least.
+constexpr int64_t kServedConnectionUs = 10'000'000;
 
 struct MetadataWork {
   explicit MetadataWork(Call<MetadataRequest> its_call) : call(std::move(its_call)) {}
@@ -81,9 +86,13 @@ MetadataResponse::Topic Find(MetadataWork& work, const ClusterView& view,
   const auto created = work.created.find(*asked.name);
   if (created != work.created.end()) return Missing(created->second, asked);
   // A node that has not heard from the controller which topics there are has its client ask again.
-  return Missing(work.call.broker().LiveController() ? Code::kUnknownTopicOrPartition
+  return Missing(work.call.broker().KnowsAllTopics() ? Code::kUnknownTopicOrPartition
                                                      : Code::kLeaderNotAvailable,
                  asked);
+}
+
+bool NamesLeader(const MetadataResponse::Topic& topic) {
+  return std::ranges::any_of(topic.partitions, [](const auto& one) { return one.leader_id >= 0; });
 }
 
 void AnswerMetadata(MetadataWork& work) {
@@ -109,6 +118,10 @@ void AnswerMetadata(MetadataWork& work) {
     for (const MetadataRequest::Topic& asked : *request.topics) {
       response.topics.push_back(Find(work, view, asked));
     }
+  }
+  const int64_t age_us = work.call.shared().NowUs() - work.call.connection().opened_us();
+  if (age_us < kServedConnectionUs && std::ranges::any_of(response.topics, NamesLeader)) {
+    work.call.KeepConnection();
   }
   work.call.Answer(response);
 }

@@ -7,6 +7,8 @@
 namespace jangada::server::kafka {
 namespace {
 
+constexpr int64_t kControllerTurnUs = 1'000'000;
+
 /// nullptr: the node has not registered the connection's listener.
 const Endpoint* AddressOf(const NodeInfo* node, const Connection& connection, NodeId self) {
   if (node == nullptr) return nullptr;
@@ -35,7 +37,9 @@ ClusterView::ClusterView(HandlerContext& shared, const Connection& connection)
       connection_(connection),
       topic_ids_(shared.topic_ids),
       metadata_(shared.broker.metadata()),
-      only_live_(shared.broker.LiveController().has_value()) {
+      now_us_(shared.NowUs()),
+      is_cut_off_(!shared.broker.CheckNotCutOff().ok()),
+      only_live_(!is_cut_off_ && shared.broker.LiveController().has_value()) {
   for (const NodeId node : broker_.LiveNodes()) live_.insert(node);
   live_.insert(broker_.self());
 }
@@ -85,13 +89,16 @@ int32_t ClusterView::ControllerId() const {
   const std::optional<NodeId> leader = broker_.ControllerLeader();
   if (leader && IsReachable(*leader)) return leader->value();
   const std::vector<NodeEndpoint> nodes = Nodes();
-  // This one can be reached for sure. Only where it hears of nobody it may be cut off.
-  const bool hears_others = live_.size() > 1;
-  const auto better = std::find_if(nodes.begin(), nodes.end(), [&](const NodeEndpoint& node) {
-    return (node.node_id == broker_.self().value()) == hears_others;
-  });
-  if (better != nodes.end()) return better->node_id;
-  return nodes.empty() ? -1 : nodes.front().node_id;
+  // This one can be reached for sure. Where it may be cut off, the nodes that it does not hear take
+  // turns, since some of them may be down.
+  const bool may_be_cut_off = is_cut_off_ || live_.size() == 1;
+  std::vector<int32_t> better;
+  for (const NodeEndpoint& node : nodes) {
+    const NodeId id(node.node_id);
+    if (may_be_cut_off ? !live_.contains(id) : id == broker_.self()) better.push_back(id.value());
+  }
+  if (better.empty()) return nodes.empty() ? -1 : nodes.front().node_id;
+  return better[static_cast<size_t>(now_us_ / kControllerTurnUs) % better.size()];
 }
 
 PartitionLine ClusterView::Describe(const TopicInfo& topic, const PartitionInfo& partition) const {

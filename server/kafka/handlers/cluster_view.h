@@ -65,7 +65,9 @@ class ClusterView {
   const Connection& connection_;
   TopicIds& topic_ids_;
   const ClusterMetadataPtr metadata_;
-  const bool only_live_;  // are named: this node hears of a controller
+  const int64_t now_us_;
+  const bool is_cut_off_;
+  const bool only_live_;  // are named: this node hears of a controller, and is not cut off
   mutable std::shared_ptr<const TopicIds::Index> by_id_;  // once it is asked for
   std::set<NodeId> live_;
 };

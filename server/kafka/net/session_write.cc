@@ -103,7 +103,8 @@ void Session::EndWrite() {
       if (!arrived) arrived = arrived_ + socket_.available(ignored);
       rejected_batches_.Keep(std::move(slot.reply->places), *arrived, group_.NowUs());
     }
-    if (slot.reply->close) Refuse(*slot.reply->close);
+    const std::optional<std::string>& why = slot.reply->close;
+    if (why) slot.reply->sends_on ? Close(*why) : Refuse(*why);
   }
   reader_wake_.cancel();  // there may be room again
 }

@@ -289,6 +289,8 @@ class Writer {
 
   /// Whether an error code other than kNone was written.
   bool wrote_error() const { return wrote_error_; }
+  /// Whether one was written for which IsRetriedAtSameNode holds.
+  bool wrote_retry_here() const { return wrote_retry_here_; }
 
   /// The frame, as pieces that leave one after the other. The writer is done.
   std::vector<Bytes> Finish();
@@ -331,7 +333,10 @@ class Writer {
 
   template <internal::Scalar T>
   void Write(T value, bool) {
-    if constexpr (std::is_same_v<T, Code>) wrote_error_ |= value != Code::kNone;
+    if constexpr (std::is_same_v<T, Code>) {
+      wrote_error_ |= value != Code::kNone;
+      wrote_retry_here_ |= IsRetriedAtSameNode(value);
+    }
     AppendBig(&out_, static_cast<typename internal::WireInt<T>::Type>(value));
   }
   void Write(double value, bool) { AppendBig(&out_, std::bit_cast<int64_t>(value)); }
@@ -392,6 +397,7 @@ class Writer {
   int16_t version_ = 0;
   bool flexible_ = false;
   bool wrote_error_ = false;
+  bool wrote_retry_here_ = false;
   std::vector<Tag> tags_;  // of the struct that is being written
   // The frame is head_ (once there are pieces), then pieces_, then out_.
   std::string head_;

@@ -104,6 +104,13 @@ enum class Code : int16_t {
   kInvalidRegularExpression = 128,
 };
 
+/// These name no other node, so a client asks again where it is connected, for as long as it gets
+/// them.
+constexpr bool IsRetriedAtSameNode(Code code) {
+  return code == Code::kLeaderNotAvailable || code == Code::kCoordinatorNotAvailable ||
+         code == Code::kCoordinatorLoadInProgress || code == Code::kNotController;
+}
+
 /// What a call of the broker on a partition ended in (produce, fetch, offsets).
 Code CodeOf(ErrorCode code);
 

@@ -56,7 +56,8 @@ struct ResponseFormat {
 
 struct EncodedResponse {
   std::vector<Bytes> frame;
-  bool names_error = false;  // somewhere in it, of one partition perhaps
+  bool names_error = false;      // somewhere in it, of one partition perhaps
+  bool says_retry_here = false;  // the same of an error for which IsRetriedAtSameNode holds
 };
 
 template <class Response>
@@ -67,7 +68,8 @@ EncodedResponse EncodeResponse(const ResponseFormat& format, const Response& res
   if (format.flexible_header) writer.NoTags();
   writer.WriteMessage(response);
   const bool names_error = writer.wrote_error();
-  return {.frame = writer.Finish(), .names_error = names_error};
+  const bool says_retry_here = writer.wrote_retry_here();
+  return {.frame = writer.Finish(), .names_error = names_error, .says_retry_here = says_retry_here};
 }
 
 }  // namespace jangada::server::kafka

@@ -131,7 +131,8 @@ NodeStatus StatusPublisher::News() {
           .full = false,
           .leaders = std::exchange(news_, {}),
           .condition = Condition(),
-          .generation = Generation()};
+          .generation = Generation(),
+          .unheard = Unheard()};
 }
 
 NodeCondition StatusPublisher::Condition() const {
@@ -162,11 +163,16 @@ NodeStatus StatusPublisher::Full() const {
           .full = true,
           .leaders = context_.leaders.LedBy(context_.self),
           .condition = Condition(),
-          .generation = Generation()};
+          .generation = Generation(),
+          .unheard = Unheard()};
 }
 
 FolderGeneration StatusPublisher::Generation() const {
   return context_.rollback_guard != nullptr ? context_.rollback_guard->own() : FolderGeneration();
+}
+
+std::vector<NodeId> StatusPublisher::Unheard() const {
+  return context_.unheard ? context_.unheard() : std::vector<NodeId>();
 }
 
 void StatusPublisher::Tell(NodeId to, const NodeStatus& status) {

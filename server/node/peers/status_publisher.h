@@ -39,6 +39,7 @@ class StatusPublisher {
     const RollbackGuard* rollback_guard = nullptr;  // null: no generation is told
     std::string_view commit = {};                   // of the program
     bool has_bucket = false;
+    std::function<std::vector<NodeId>()> unheard = {};  // for NodeStatus; may be empty
   };
 
   /// `on_round` runs once a second and after each change of who can be heard.
@@ -91,6 +92,7 @@ class StatusPublisher {
   NodeStatus News();
   NodeStatus Full() const;
   FolderGeneration Generation() const;
+  std::vector<NodeId> Unheard() const;
   void Tell(NodeId to, const NodeStatus& status);
   void TellEveryone(const NodeStatus& status);
 

@@ -185,6 +185,34 @@ TEST_F(ShutOutNodeTest, ANodeThatNeverHeardOfItsRemovalEndsWithTheRefusal) {
   EXPECT_EQ(WhyItEnded(node(3).refused), NoMember().message) << "and no advice to delete its data";
 }
 
+TEST_F(ShutOutNodeTest, TheReasonOfARefusalCountsWhateverItsWords) {
+  BootThree();
+  ShutOutNode3([] { return Error{ErrorCode::kPermissionDenied, "no", ErrorReason::kNotAMember}; });
+  RunUnheard(15);
+  EXPECT_EQ(WhyItEnded(node(3).refused), "no");
+}
+
+TEST_F(ShutOutNodeTest, ANodeWhoseIdWasTakenEndsAndAdvisesNoRemoval) {
+  BootThree();
+  ClusterMetadata with_successor = *node(1).metadata;
+  with_successor.nodes.at(NodeId(3)).disk_id = DiskOf(4);
+  ShutOutNode3([&] { return RefusalBy(with_successor, with_successor.cluster_id); });
+  RunUnheard(15);
+  EXPECT_TRUE(WhyItEnded(node(3).refused).starts_with("node 3 was replaced"));
+  EXPECT_EQ(WhyItEnded(node(3).refused).find("remove"), std::string::npos);
+}
+
+TEST_F(ShutOutNodeTest, TheRefusalsOfOlderProgramsAreKnownByTheirWords) {
+  BootThree();
+  ShutOutNode3([] {
+    return Error{ErrorCode::kPermissionDenied,
+                 "node 3 belongs to this cluster with another disk: run `jangada node remove 3`, "
+                 "then `jangada node add 3`, then start it again"};
+  });
+  RunUnheard(15);
+  EXPECT_TRUE(WhyItEnded(node(3).refused).starts_with("node 3 was replaced"));
+}
+
 TEST_F(ShutOutNodeTest, AQuestionThatIsLostDoesNotUndoTheRefusalBeforeIt) {
   BootThree();
   bool refuses = true;

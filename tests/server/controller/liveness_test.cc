@@ -87,5 +87,19 @@ TEST(Liveness, TheDateThatANodeToldGoesOnAndOneThatToldNoneHasNone) {
   EXPECT_EQ(nodes.at(NodeId(3)).condition.date_ms, 0);
 }
 
+TEST(Liveness, ANodeThatKeepsSayingThatItDoesNotHearThisOneIsHeardButNotLive) {
+  Liveness liveness(NodeId(1));
+  NodeStatus deaf = StatusOf(2);
+  deaf.unheard = Nodes({1, 3});
+  for (int second = 0; second <= 3; ++second) liveness.OnStatus(deaf, second * kSecond);
+  EXPECT_TRUE(liveness.IsLive(NodeId(2), 3 * kSecond)) << "it may have just started";
+  liveness.OnStatus(deaf, 4 * kSecond);
+  EXPECT_FALSE(liveness.IsLive(NodeId(2), 4 * kSecond));
+  EXPECT_TRUE(liveness.IsHeard(NodeId(2), 4 * kSecond));
+  deaf.unheard = Nodes({3});
+  liveness.OnStatus(deaf, 5 * kSecond);
+  EXPECT_TRUE(liveness.IsLive(NodeId(2), 5 * kSecond));
+}
+
 }  // namespace
 }  // namespace jangada::server

@@ -283,40 +283,5 @@ TEST(Placement, PlansStayWithinTheirBound) {
   EXPECT_EQ(PlanRemoval(metadata, AllOf(metadata), NodeId(2), 20).size(), 20u);
 }
 
-TEST(Placement, ControllerMembersAreOddAndAtMostFive) {
-  const std::map<int, size_t> voters_of = {{1, 1}, {2, 1}, {3, 3}, {4, 3}, {5, 5}, {6, 5}, {9, 5}};
-  for (const auto& [nodes, voters] : voters_of) {
-    const ClusterMetadata metadata = ClusterOf(nodes, 0);
-    std::vector<NodeId> fit;
-    for (int id = 1; id <= nodes; ++id) fit.emplace_back(id);
-    const ControllerMembers members = PlaceController(metadata, Nodes({1}), fit);
-    EXPECT_EQ(members.voters.size(), voters) << nodes << " nodes";
-    EXPECT_EQ(members.voters.size() + members.learners.size(), static_cast<size_t>(nodes));
-  }
-}
-
-TEST(Placement, ControllerVotersStayAndARemovedOneIsReplaced) {
-  ClusterMetadata metadata = ClusterOf(4, 0);
-  const auto all = Nodes({1, 2, 3, 4});
-  EXPECT_EQ(PlaceController(metadata, Nodes({2, 3, 4}), all).voters, Nodes({2, 3, 4}));
-  MustApply(record::RemoveNode{NodeId(3)}, &metadata);
-  EXPECT_EQ(PlaceController(metadata, Nodes({2, 3, 4}), all).voters, Nodes({1, 2, 4}));
-  EXPECT_EQ(PlaceController(metadata, Nodes({2, 3, 4}), Nodes({2, 4})).voters, Nodes({2, 4}))
-      << "a node that is down becomes no voter";
-}
-
-TEST(Placement, ARemovedNodeLearnsWhileItHoldsPartitions) {
-  ClusterMetadata metadata = ClusterOf(4, 0);
-  MustApply(MakeTopic("t", {Nodes({4, 1})}), &metadata);
-  MustApply(record::RemoveNode{NodeId(4)}, &metadata);
-  const auto all = Nodes({1, 2, 3, 4});
-  EXPECT_EQ(PlaceController(metadata, Nodes({1, 2, 3}), all).learners, Nodes({4}));
-  MustApply(record::ChangeReplicas{{{GroupId(1), 1, Nodes({1, 2})}}}, &metadata);
-  EXPECT_EQ(PlaceController(metadata, Nodes({1, 2, 3}), all).learners, Nodes({4}))
-      << "still leaving";
-  MustApply(record::SettleReplicas{GroupId(1), 2}, &metadata);
-  EXPECT_TRUE(PlaceController(metadata, Nodes({1, 2, 3}), all).learners.empty());
-}
-
 }  // namespace
 }  // namespace jangada::server

@@ -248,7 +248,7 @@ void MemoryCluster::LookAtNodes(NodeId node) {
       std::map<NodeId, NodeView> nodes =
           group_0->liveness().Nodes(looking.controller_shard().NowUs());
       nodes[node] = {.live = true, .condition = looking.publisher().Condition()};
-      looking.broker().SetNodes(std::move(nodes));
+      looking.broker().SetNodes(std::move(nodes), looking.broker().ControllerVoters());
     }
     done();
   });
