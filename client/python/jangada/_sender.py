@@ -29,6 +29,7 @@ from .v1 import common_pb2, log_pb2
 TICK_SECONDS = 0.1
 IDLE_SECONDS = 5.0
 WARN_SECONDS = 5.0  # a failure is logged if the program has not looked at it for so long
+CUT_OFF_SECONDS = 1.0  # a node that says it is cut off is left, unless it has taken records of other partitions so lately
 PIPELINE_BYTES = 8 << 20  # half of what a node reads of a stream; the rest is for each partition's first batch
 TRY_SHARE = 0.8  # of an attempt's time, so that the node's answer comes before the node counts as hanging
 
@@ -365,6 +366,8 @@ class Sender:
             self._collect(flight.queue)
             # The node may be cut off from the others. To leave it while batches are in flight hides their fate.
             patience = self._nodes.attempt_seconds * (1 if self._flights else 0.5)
+            if error.reason == "CUT_OFF" and not self._flights:
+                patience = min(patience, CUT_OFF_SECONDS)
             if error.retriable and now - self._succeeded_at > patience:
                 self._leave_node(error.copy(maybe_done=True))
 
