@@ -208,6 +208,9 @@ Result<uint64_t> Raft::ReadIndex() {
   }
   const uint64_t id = ++last_read_id_;
   leader->reads.Add(id, log_.commit());
+  // The only voter confirms the read at once, so no later heartbeat would carry its id. But before
+  // its learners get a vote, they must have answered one that does.
+  if (membership().voters.size() == 1) SendHeartbeats();
   ConfirmReads();
   CheckInvariants();
   return id;

@@ -33,6 +33,13 @@ TEST(VoterProbeTest, TheVoterThatIsSilentMayLeave) {
   EXPECT_TRUE(cluster.ChangeMembership({roles.leader, roles.second}).ok());
 }
 
+TEST(VoterProbeTest, TheOnlyVoterGivesALearnerItsVote) {
+  TestCluster cluster;
+  const Roles roles(cluster);
+  ASSERT_TRUE(cluster.ChangeMembership({roles.leader}, {roles.second}).ok());
+  EXPECT_TRUE(cluster.ChangeMembership({roles.leader, roles.second}).ok());
+}
+
 TEST(VoterProbeTest, ALeaderThatStopsAnswersTheChangeThatWaits) {
   TestCluster cluster;
   const Roles roles(cluster);
