@@ -6,6 +6,7 @@ computes.
 2c728e0  Feature level 13, objects of format 1. The same kinds of data as 756f17e's (upgrade_test.py), a queue with
          accepted, dead, delayed and waiting records, and a topic whose records only the bucket holds.
 a23fb6e  Feature level 15, tails with stamps. Also a mirror with a group's copied offset, and a promoted topic.
+2736f31  Feature level 16. Also a mirror that keeps records which its source has lost.
 
 These tests do not depend on the date. No topic has a retention by age, and the nodes run with AGELESS. The queue's
 delayed record comes due one day, so only the sum of its unfinished records is compared. Sweeps delete more of the
@@ -138,3 +139,22 @@ class Level15DataTest(ReleasedBucketTest):
         # The topic `gone` is in the trash, which expires by the date.
         self.assertEqual([one for one in tears if "the partitions gone/0 may be torn" not in one], [])
         self.check_promoted_topics_take_records()
+
+
+class Level16DataTest(Level15DataTest):
+    data = DATA / "2736f31"
+    level = 16
+    is_restored = False
+
+    def fingerprint(self) -> list[str]:
+        lines = [*super().fingerprint(), f"kept {digest(self.cluster.do('consume', 'kept').encode())}"]
+        if self.is_restored:
+            return lines
+        ends = {one["kept_end"] for one in self.cluster.json("mirror", "status")["partitions"]} - {None}
+        return [*lines, "the mirror remembers: " + " ".join(f'"kept_end":{end}' for end in sorted(ends))]
+
+    def check_restore(self) -> list[str]:
+        """A restored mirror has the records that it kept, and has forgotten which they are."""
+        self.is_restored = True
+        self.expected = [line for line in self.expected if not line.startswith("the mirror remembers")]
+        return super().check_restore()
