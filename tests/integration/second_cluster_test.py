@@ -185,7 +185,7 @@ class VariantsTest(SecondClusterCase):
         self.expect_callers_to_be_ignored()
 
     @unittest.skipUnless(RELEASED, SKIP_REASON)
-    def test_callers_of_the_last_release_count(self) -> None:
+    def test_callers_of_a_release_count(self) -> None:
         cluster = self.cluster = Cluster()
         self.addCleanup(cluster.__exit__)
         cluster.start(programs=RELEASED)
