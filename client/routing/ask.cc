@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "client/wire/cluster_id.h"
 #include "jangada/v1/admin.pb.h"
 
 namespace jangada::client {
@@ -80,6 +81,13 @@ Reply<Freshness> ConfirmNode(Core& core, const CallTarget& target) {
     return failure;
   }
   const v1::DescribeClusterResponse& cluster = reply.value();
+  if (cluster.cluster_id() == kUnknownClusterId) {
+    if (core.nodes.IsBootstrap(target.node)) return Freshness::kMaybeStale;
+    return Failure{.error = {ErrorCode::kUnavailable,
+                             target.node + " is starting, and does not know its cluster yet"},
+                   .retriable = true,
+                   .disconnected = true};
+  }
   // Behind a tunnel or a published port, an advertised address may lead to another cluster.
   if (core.nodes.IsForeign(target.node, cluster.cluster_id())) {
     return Failure{.error = {ErrorCode::kUnavailable,

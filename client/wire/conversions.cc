@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/rpc/calls.h"
+#include "client/wire/cluster_id.h"
 
 namespace jangada::client {
 namespace {
@@ -252,6 +253,7 @@ Fetched ToFetched(v1::FetchResponse& response) {
                   .may_have_holes = response.has_last_stable_offset(),
                   .topic_id = response.topic_id(),
                   .cluster_id = response.cluster_id()};
+  if (fetched.cluster_id == kUnknownClusterId) fetched.cluster_id.clear();
   for (std::string& batch : *response.mutable_batches()) {
     fetched.batches.emplace_back(std::move(batch));
   }

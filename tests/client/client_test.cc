@@ -137,6 +137,26 @@ TEST_F(ClientTest, ANodeThatIsCutOffFromTheOthersIsPassedOver) {
   EXPECT_EQ(consumer.Poll(kCallTimeoutMs)->records.size(), 1U);
 }
 
+TEST_F(ClientTest, AClusterIdOfZerosIsNeitherAnotherClusterNorTheClientsOwn) {
+  const CallTarget named{options_.bootstrap.at(0), kCallTimeoutMs};
+  const CallTarget learnt{options_.bootstrap.at(1), kCallTimeoutMs};
+  options_.bootstrap = {named.node};
+  DisableClientTimers();
+  Core& core = client_->core();
+  ASSERT_EQ(ConfirmNode(core, named).value(), Freshness::kCurrent);
+  const auto starting = std::make_shared<server::ClusterMetadata>();
+  nodes_[2]->broker.SetMetadata(starting);
+  const Reply<Freshness> refused = ConfirmNode(core, learnt);
+  ASSERT_FALSE(refused.ok());
+  EXPECT_TRUE(refused.error().message.ends_with("does not know its cluster yet"))
+      << refused.error();
+
+  nodes_[2]->broker.SetMetadata(nullptr);
+  nodes_[1]->broker.SetMetadata(starting);
+  EXPECT_EQ(ConfirmNode(core, named).value(), Freshness::kMaybeStale);
+  EXPECT_TRUE(ConfirmNode(core, learnt).ok());
+}
+
 TEST_F(ClientTest, ManyOffsetsComeInSeveralAnswers) {
   CreateTopic("t", 2, NodeId(1));
   std::vector<OffsetQuery> queries(12'000);

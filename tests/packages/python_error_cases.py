@@ -4,12 +4,14 @@ import functools
 import subprocess
 import sys
 import unittest
+import uuid
 
 import jangada
 from jangada import JangadaError, Message, Producer
 from jangada._delivery import Receipt
 from jangada._partition_queue import Batch, PartitionQueue
 from jangada._partitioners import chooser
+from jangada.v1 import admin_pb2
 
 from tests.packages.python_support import SMALL, WAIT
 from tests.packages.support import Cluster, wait_until
@@ -84,6 +86,35 @@ class FailedRecordsTest(unittest.TestCase):
         ended = subprocess.run([sys.executable, "-c", program, self.cluster.addresses(), self.topic],
                                capture_output=True, text=True, timeout=WAIT, check=True)
         self.assertIn(f"records for {self.topic} have failed", ended.stderr)
+
+
+class StartingNodeTest(unittest.TestCase):
+    """After a crash a node reports a cluster id of zeros, until it has read its metadata."""
+
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Cluster(settings=SMALL))
+        self.client = self.enterContext(jangada.Client(self.cluster.address(1), timeout=WAIT))
+        self.client.create_topic("events")
+        self.client.produce("events", "one")
+
+    def start_again(self, answers: int) -> None:
+        """Node 1 gives that many answers as if it knew the controller's leader already, and nothing else."""
+        admin = self.client._nodes.current.admin
+        describe = admin.DescribeCluster
+        starting = admin_pb2.DescribeClusterResponse(cluster_id=str(uuid.UUID(int=0)), node_id=1, controller_node_id=2)
+        left = iter([starting] * answers)
+        admin.DescribeCluster = lambda request, timeout: next(left, None) or describe(request, timeout=timeout)
+
+    def test_it_is_not_taken_for_a_restore(self) -> None:
+        for _ in range(2):
+            self.assertEqual([record.value for record in self.client.consume("events", start={0: 0})], [b"one"])
+            self.start_again(answers=2)
+
+    def test_the_client_still_finds_the_other_nodes(self) -> None:
+        self.start_again(answers=1)
+        self.client.create_topic("more")
+        self.cluster.kill(1)
+        self.client.produce("events", "two")
 
 
 class LostMajorityTest(unittest.TestCase):

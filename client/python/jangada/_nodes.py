@@ -32,6 +32,7 @@ PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a
 PROBE_SECONDS = 2.0  # how long a call whose node hung waits for the probes, before it tries that node again
 REFRESH_SECONDS = 10.0  # an older list of the nodes is asked for again, before the next call
 NO_MAJORITY = "knows no controller, so a majority of the nodes may be down or cut off; run `jangada status`"
+UNKNOWN_CLUSTER_ID = "00000000-0000-0000-0000-000000000000"  # from a node that has not read its metadata yet
 
 T = TypeVar("T")
 
@@ -57,6 +58,10 @@ class StreamHandle:
     def cancel(self) -> None:
         self.is_cancelled = True
         self.interrupt()
+
+
+def _is_starting(node: Node) -> JangadaError:
+    return JangadaError(f"{node.address} is starting, and does not know its cluster yet", "UNAVAILABLE", retriable=True)
 
 
 class Nodes:
@@ -193,13 +198,16 @@ class Nodes:
             if (known := self._without_controller) and known[0] is node:
                 self._without_controller = None
             raise node.error_of(failure, is_preparation=True) from None
+        is_unknown = cluster.cluster_id == UNKNOWN_CLUSTER_ID
         # Behind a tunnel or a published port, an advertised address may lead to another cluster.
+        if node.address not in self._named and is_unknown:
+            raise _is_starting(node)
         if node.address not in self._named and cluster.cluster_id != self._cluster_id:
             raise JangadaError(f"the cluster advertises {node.address}, where another cluster answers; name more of "
                                "its nodes", "UNAVAILABLE", retriable=True)
         lacks_controller = cluster.cluster_id and not cluster.controller_node_id
         self._without_controller = (node, time.monotonic()) if lacks_controller else None
-        if cluster.controller_node_id:  # else its list may be empty or outdated
+        if cluster.controller_node_id and not is_unknown:  # else its list may be empty or outdated
             self._cluster_id = cluster.cluster_id
             self._advertised = {one.grpc_address for one in cluster.nodes
                                 if one.grpc_address and self._security.may_reach(one.grpc_address)}
@@ -289,9 +297,12 @@ class Nodes:
         return self.describe_all([topic])[0]
 
     def ask_cluster_id(self) -> str:
-        """A restore changes it, and keeps the ids of topics."""
+        """A restore changes it, and keeps the ids of topics. It asks until a node knows the id."""
         def attempt(node: Node, seconds: float) -> str:
-            return node.admin.DescribeCluster(admin_pb2.DescribeClusterRequest(), timeout=seconds).cluster_id
+            cluster = node.admin.DescribeCluster(admin_pb2.DescribeClusterRequest(), timeout=seconds)
+            if cluster.cluster_id == UNKNOWN_CLUSTER_ID:
+                raise _is_starting(node)
+            return cluster.cluster_id
 
         return self.call(attempt)
 
