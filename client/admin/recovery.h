@@ -1,4 +1,4 @@
-// The calls of the service Recovery, each to one node and no other. Blocks; one thread.
+// The calls of the service Recovery, each to one node and no other. Blocks; any thread.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ class RecoveryCalls {
  public:
   explicit RecoveryCalls(Client& client);
 
-  /// kUnavailable: nobody listens there. kTimeout: somebody does, and does not answer.
+  /// Neither kUnavailable nor kTimeout says whether a process listens there.
   Result<v1::SurveyResponse> Survey(const std::string& address, int64_t timeout_ms);
   Status ContinueAlone(const std::string& address, const v1::ContinueAloneRequest& request,
                        int64_t timeout_ms);

@@ -4,6 +4,7 @@ them fresh, with every record that the lost disks did not hold alone. Judged by 
 
 import json
 import pathlib
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -56,6 +57,14 @@ class RecoverTest(unittest.TestCase):
     def lose(self, *nodes: int) -> None:
         self.cluster.kill(*nodes)
         self.cluster.wipe(*nodes)
+
+    def silence(self, *nodes: int) -> None:
+        """Linux drops what is sent to a listener whose backlog is full, as a router does for a machine that is gone."""
+        for port in (self.cluster.port(listener, node) for node in nodes for listener in ("grpc", "peer")):
+            self.enterContext(socket.create_server(("127.0.0.1", port), backlog=0))
+            with self.assertRaises(TimeoutError):
+                for _ in range(10):
+                    self.enterContext(socket.create_connection(("127.0.0.1", port), timeout=0.2))
 
     def make_plan(self, *words: str) -> dict:
         return json.loads(self.do("recover", "--save", self.plan, *words, "-o", "json"))
@@ -136,6 +145,18 @@ class RecoverTest(unittest.TestCase):
         self.recover_from_node_1()
         self.expect_everything_from_three_nodes([])
 
+    def test_machines_that_are_silent_count_as_lost(self) -> None:
+        self.do("group", "reset-offsets", "readers", "three", "--to", "end", "--yes")
+        self.lose(2, 3)
+        self.silence(2, 3)
+        # With a long timeout, a call ends before gRPC gives up its connection. With the default it is the reverse.
+        shown = " ".join(self.do("recover", "--timeout", PATIENCE).split())
+        self.assertRegex(shown, "taken for lost 2,3 .* cut network .* make sure that these nodes do not run")
+        self.make_plan("--give-up", "one")
+        self.assertIn("recovered", self.do("recover", "--apply", self.plan, "--yes"))
+        self.cli = Cli(self.cluster.address(1))
+        self.assertEqual(self.held("three"), numbers(0, 3000))
+
     def test_a_node_that_is_not_lost_is_never_overruled(self) -> None:
         self.cluster.pause(2, 3)
         self.refused("a node that hangs is not lost", "recover")
@@ -165,6 +186,7 @@ class RecoverTest(unittest.TestCase):
     def test_a_partition_whose_only_replica_is_lost_is_given_up_by_name(self) -> None:
         self.do("group", "reset-offsets", "readers", "one", "--to", "400", "--yes")
         self.lose(2)
+        self.assertIn("make sure", self.do("recover", "--give-up", "one/1").replace("\n", " "))
         plan = self.make_plan()
         self.assertEqual([(group["topic"], group["partition"], group["fate"]) for group in plan["groups"]],
                          [("one", 1, "GROUP_LOST")])

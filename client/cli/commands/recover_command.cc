@@ -16,6 +16,7 @@
 #include "client/cli/recover/recover_check.h"
 #include "client/cli/recover/recover_file.h"
 #include "client/cli/recover/recover_plan.h"
+#include "client/cli/recover/recover_survey.h"
 #include "client/cli/stop_signal.h"
 
 namespace jangada::client {
@@ -158,11 +159,14 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
         "too, though some of them may never have been acknowledged. (A node that was restarted "
         "since knows only what its last checkpoint says of that.) If a lost disk is still "
         "available, start its node instead.");
+  }
+  if (!plan.groups().empty() && std::ranges::any_of(plan.nodes(), &v1::PlannedNode::gone)) {
     advice += Paragraph(
-        "Nodes count as lost when this command cannot reach them: be sure that none of them is "
-        "still running, behind a broken network for instance. Once this is carried out, never "
-        "start the lost disks again: together they may still form their own majority, and would "
-        "serve clients a divergent history.");
+        "A node is taken for lost if nothing accepts connections at its address. A node that runs "
+        "behind a cut network looks the same. Before you apply the plan, make sure that these "
+        "nodes do not run and cannot start again, for instance by powering off their machines. "
+        "Never start the lost disks afterwards: together they may still form their own majority, "
+        "and would serve clients a divergent history.");
   }
   if (std::ranges::any_of(plan.nodes(), [](const auto& node) { return node.remove(); })) {
     advice += Paragraph(
@@ -207,22 +211,26 @@ std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, b
 /// Nodes need some seconds to notice that others have just gone.
 Result<v1::RecoveryPlan> SettledPlan(const Context& context, const RecoverOptions& options) {
   RecoveryCalls calls(context.client);
+  Surveyor surveyor(calls);
   const PlanOptions wishes{.give_up = options.give_up,
                            .lowest_term = LowestTerm(WallNowUs() / 1'000'000)};
   const int64_t give_up_us = NowUs() + context.timeout_ms * 1000;
   const StopSignal stop;
   for (;;) {
-    TRY_ASSIGN(const auto surveys, SurveyNodes(&calls, context.connection.bootstrap));
+    // Noted first, because silent machines may take all the time, and leave the survey outdated.
+    const bool is_last = NowUs() >= give_up_us;
+    TRY_ASSIGN(const auto surveys, surveyor.Survey(context.connection.bootstrap));
     Result<v1::RecoveryPlan> plan = MakePlan(surveys, wishes);
     if (plan.ok()) {
       Progress progress(context.output);
-      const auto checked = CheckCopies(&calls, *plan, surveys, stop, [&progress](const auto& line) {
-        if (progress.Due()) progress.Show(line);
-      });
+      const auto checked =
+          CheckCopies(&calls, &surveyor, *plan, surveys, stop, [&progress](const auto& line) {
+            if (progress.Due()) progress.Show(line);
+          });
       progress.Wipe();
       plan = checked.ok() ? MakePlan(*checked, wishes) : checked.error();
     }
-    if (plan.ok() || plan.error().code != ErrorCode::kUnavailable || NowUs() >= give_up_us ||
+    if (plan.ok() || plan.error().code != ErrorCode::kUnavailable || is_last ||
         !stop.WaitFor(kLookAtNodesEveryUs)) {
       return plan;
     }

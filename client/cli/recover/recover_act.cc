@@ -14,14 +14,11 @@
 #include "client/cli/recover/recover_plan.h"
 #include "client/cli/recover/recover_steps.h"
 #include "client/cli/stop_signal.h"
-#include "client/rpc/port_probe.h"
+#include "client/wire/cluster_id.h"
 
 namespace jangada::client {
 namespace {
 
-/// Longer than an attempt to connect takes: then it is known whether anybody listens.
-constexpr int64_t kLookMs = 4'000;
-constexpr int64_t kConnectMs = 1'000;
 constexpr int64_t kLookAtStepEveryUs = 100'000;
 constexpr std::string_view kCoordinatorsTopic = "__transaction_state";
 constexpr std::string_view kGroupsTopic = "__consumer_offsets";
@@ -46,42 +43,6 @@ bool HasCommittedBeyond(const std::vector<v1::SurveyResponse>& surveys,
 }
 
 }  // namespace
-
-Result<std::vector<v1::SurveyResponse>> SurveyNodes(RecoveryCalls* calls,
-                                                    const std::vector<std::string>& bootstrap) {
-  std::vector<v1::SurveyResponse> surveys;
-  std::vector<std::string> to_ask = bootstrap;
-  std::set<std::string> asked;
-  std::set<int32_t> answered;
-  std::string why = "no node is named";
-  while (!to_ask.empty()) {
-    const std::string address = std::move(to_ask.back());
-    to_ask.pop_back();
-    if (!asked.insert(address).second) continue;
-    Result<v1::SurveyResponse> survey = calls->Survey(address, kLookMs);
-    if (!survey.ok() && survey.error().code == ErrorCode::kPermissionDenied) return survey.error();
-    // gRPC can't tell a node that hangs from one that is gone: the first still has its port.
-    if (!survey.ok() && survey.error().code == ErrorCode::kUnavailable &&
-        !TakesConnections(address, kConnectMs)) {
-      why = survey.error().message;
-      continue;
-    }
-    if (!survey.ok()) {
-      return Error{ErrorCode::kFailedPrecondition,
-                   "the process that listens at " + address + " does not report what it holds (" +
-                       survey.error().message +
-                       "): a node that hangs is not lost; repair it or stop it, then try again"};
-    }
-    for (const v1::SurveyedNode& node : survey->nodes()) {
-      if (!node.grpc_address().empty()) to_ask.push_back(node.grpc_address());
-    }
-    if (answered.insert(survey->node_id()).second) surveys.push_back(*std::move(survey));
-  }
-  if (surveys.empty()) return Error{ErrorCode::kUnavailable, "no node answers: " + why};
-  return surveys;
-}
-
-// ---- the plan, step by step ----
 
 Recoverer::Content Recoverer::ContentOf(const v1::PlannedGroup& group) {
   if (group.group_id() == 0) return Content::kMetadata;
@@ -125,7 +86,7 @@ Result<Recoverer::Surveys> Recoverer::Look() {
   for (const v1::PlannedNode& node : plan_.nodes()) {
     if (!node.grpc_address().empty()) addresses.push_back(node.grpc_address());
   }
-  return SurveyNodes(&to_.calls, addresses);
+  return surveyor_.Survey(addresses);
 }
 
 Status Recoverer::CheckNodes(const Surveys& surveys) const {
@@ -143,7 +104,7 @@ Status Recoverer::CheckNodes(const Surveys& surveys) const {
       return NotAsPlanned(name + " does not answer, and the plan needs it");
     }
     if (!answers) continue;
-    if (found->cluster_id() != plan_.cluster_id()) {
+    if (found->cluster_id() != kUnknownClusterId && found->cluster_id() != plan_.cluster_id()) {
       return NotAsPlanned(name + " belongs to another cluster than the plan");
     }
     left.push_back(&*found);

@@ -1,5 +1,5 @@
-// Looking at the nodes that are left, and carrying out a recovery plan on them, step by step. Each
-// step may be repeated: an interrupted recovery goes on where it was.
+// Carrying out a recovery plan on the nodes that are left, step by step. Each step may be repeated:
+// an interrupted recovery goes on where it was.
 #pragma once
 
 #include <cstdint>
@@ -10,14 +10,10 @@
 
 #include "base/result.h"
 #include "client/admin/recovery.h"
+#include "client/cli/recover/recover_survey.h"
 #include "jangada/client.h"
 
 namespace jangada::client {
-
-/// What all nodes say that answer: those at `bootstrap`, and whom they know. kUnavailable: none
-/// does; kFailedPrecondition: one takes connections and says nothing, so it is not lost.
-Result<std::vector<v1::SurveyResponse>> SurveyNodes(RecoveryCalls* calls,
-                                                    const std::vector<std::string>& bootstrap);
 
 class Recoverer {
  public:
@@ -29,7 +25,7 @@ class Recoverer {
   };
 
   Recoverer(const v1::RecoveryPlan& plan, Surroundings surroundings)
-      : plan_(plan), to_(std::move(surroundings)) {}
+      : plan_(plan), to_(std::move(surroundings)), surveyor_(to_.calls) {}
 
   /// Does exactly what the plan says. kFailedPrecondition: something is not as the plan has it.
   Status Run();
@@ -75,6 +71,7 @@ class Recoverer {
 
   const v1::RecoveryPlan& plan_;
   const Surroundings to_;
+  Surveyor surveyor_;
   std::string controller_;  // the address of its leader; empty: not known
   Surveys seen_;            // by the last look
   std::vector<std::string> warnings_;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/cli/output/output.h"
-#include "client/cli/recover/recover_act.h"
 #include "client/cli/recover/recover_plan.h"
 
 namespace jangada::client {
@@ -44,12 +43,12 @@ uint64_t DamagedEntries(const Surveys& surveys) {
   return entries;
 }
 
-Result<Surveys> AwaitRepairs(RecoveryCalls* calls, const std::vector<std::string>& addresses,
+Result<Surveys> AwaitRepairs(Surveyor* surveyor, const std::vector<std::string>& addresses,
                              const StopSignal& stop) {
   uint64_t before = 0;
   int64_t progressed_us = 0;
   while (true) {
-    TRY_ASSIGN(Surveys surveys, SurveyNodes(calls, addresses));
+    TRY_ASSIGN(Surveys surveys, surveyor->Survey(addresses));
     const uint64_t damaged = DamagedEntries(surveys);
     if (std::exchange(before, damaged) != damaged) progressed_us = NowUs();
     if (damaged == 0 || NowUs() - progressed_us > kRepairPatienceUs) return surveys;
@@ -59,7 +58,7 @@ Result<Surveys> AwaitRepairs(RecoveryCalls* calls, const std::vector<std::string
 
 }  // namespace
 
-Result<Surveys> CheckCopies(RecoveryCalls* calls, const v1::RecoveryPlan& draft,
+Result<Surveys> CheckCopies(RecoveryCalls* calls, Surveyor* surveyor, const v1::RecoveryPlan& draft,
                             const Surveys& surveys, const StopSignal& stop,
                             const std::function<void(const std::string&)>& show) {
   std::map<uint64_t, const v1::PlannedGroup*> continued;
@@ -84,7 +83,7 @@ Result<Surveys> CheckCopies(RecoveryCalls* calls, const v1::RecoveryPlan& draft,
       }
     }
   }
-  return AwaitRepairs(calls, addresses, stop);
+  return AwaitRepairs(surveyor, addresses, stop);
 }
 
 }  // namespace jangada::client

@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "client/admin/recovery.h"
+#include "client/cli/recover/recover_survey.h"
 #include "client/cli/stop_signal.h"
 
 namespace jangada::client {
@@ -15,7 +16,7 @@ namespace jangada::client {
 /// have repaired from each other what they can. A node of an older release checks nothing. `show`
 /// gets lines of progress.
 Result<std::vector<v1::SurveyResponse>> CheckCopies(
-    RecoveryCalls* calls, const v1::RecoveryPlan& draft,
+    RecoveryCalls* calls, Surveyor* surveyor, const v1::RecoveryPlan& draft,
     const std::vector<v1::SurveyResponse>& surveys, const StopSignal& stop,
     const std::function<void(const std::string&)>& show);
 
