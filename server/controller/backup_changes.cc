@@ -214,8 +214,8 @@ Result<BackupChange> PlanBackupChange(const ClusterMetadata& metadata,
     const std::shared_ptr<TopicInfo> restored = Unplaced(*topic);
     restored->replication_factor = RestoredReplicasOf(metadata, *topic);
     TRY_ASSIGN(Assignment assignment,
-               PlacePartitions(placed, candidates, static_cast<int32_t>(topic->partitions.size()),
-                               restored->replication_factor));
+               PlaceOnCandidates(placed, candidates, static_cast<int32_t>(topic->partitions.size()),
+                                 restored->replication_factor));
     SpreadLeadersOverShards(shards, &assignment);
     for (PartitionInfo& partition : restored->partitions) {
       partition.replicas = assignment.at(static_cast<size_t>(partition.partition));

@@ -156,6 +156,43 @@ bool IsAnyReplicaLeaving(const ClusterMetadata& metadata) {
   });
 }
 
+/// The members that are no candidates only because they are down, drained or being stopped.
+std::vector<Candidate> UnfitMembers(const ClusterMetadata& metadata,
+                                    const std::vector<Candidate>& candidates) {
+  std::vector<NodeId> unfit;
+  for (const auto& [id, node] : metadata.nodes) {
+    // A seed node has its disk's id from the bootstrap, but no rack until it registers.
+    const bool has_registered = node.grpc.port != 0 || node.http.port != 0;
+    const bool is_fit = std::ranges::count(candidates, id, &Candidate::node) > 0;
+    if (has_registered && !is_fit && !metadata.IsLost(node.disk_id)) unfit.push_back(id);
+  }
+  return Candidates(metadata, unfit);
+}
+
+/// Whether `fit` nodes and `unfit` ones can hold more replicas than there are fit nodes.
+Status CheckEnoughNodes(const ClusterMetadata& metadata, int32_t fit, int32_t unfit,
+                        int32_t replicas) {
+  const std::string need = std::to_string(replicas) + " replicas need ";
+  if (const int32_t nodes = CountStayingNodes(metadata); replicas > nodes) {
+    return Error{ErrorCode::kInvalidArgument,
+                 need + "as many nodes, but " +
+                     (fit == nodes ? "only " + std::to_string(fit) + " are up"
+                                   : "the cluster has only " + std::to_string(nodes)) +
+                     ": ask for fewer replicas or start more nodes"};
+  }
+  if (replicas > fit + unfit) {
+    return NotNow(need + "as many nodes, but only " + std::to_string(fit + unfit) +
+                  " have joined the cluster: ask for fewer replicas, or start the nodes that have "
+                  "not joined yet");
+  }
+  if (const int32_t majority = (replicas / 2) + 1; fit < majority) {
+    return NotNow(need + std::to_string(majority) + " nodes that are up and not drained, but the " +
+                  "cluster has " + std::to_string(fit) +
+                  ": ask for fewer replicas, start more nodes, or run `jangada node undrain`");
+  }
+  return {};
+}
+
 }  // namespace
 
 std::vector<Candidate> Candidates(const ClusterMetadata& metadata, const std::vector<NodeId>& fit) {
@@ -171,6 +208,29 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
                                    const std::vector<Candidate>& candidates, int32_t partitions,
                                    int32_t replication_factor,
                                    const std::list<Assignment>& under_way) {
+  const auto fit = static_cast<int32_t>(candidates.size());
+  if (replication_factor <= fit || partitions < 1) {
+    return PlaceOnCandidates(metadata, candidates, partitions, replication_factor, under_way);
+  }
+  const std::vector<Candidate> unfit = UnfitMembers(metadata, candidates);
+  TRY(CheckEnoughNodes(metadata, fit, static_cast<int32_t>(unfit.size()), replication_factor));
+  TRY_ASSIGN(Assignment placed,
+             PlaceOnCandidates(metadata, candidates, partitions, fit, under_way));
+  Load load(metadata, unfit);
+  for (const Assignment& assignment : under_way) {
+    for (const std::vector<NodeId>& replicas : assignment) load.Add(replicas);
+  }
+  for (std::vector<NodeId>& replicas : placed) {
+    while (std::ssize(replicas) < replication_factor) replicas.push_back(*load.Best(replicas, {}));
+    load.Add(replicas);
+  }
+  return placed;
+}
+
+Result<Assignment> PlaceOnCandidates(const ClusterMetadata& metadata,
+                                     const std::vector<Candidate>& candidates, int32_t partitions,
+                                     int32_t replication_factor,
+                                     const std::list<Assignment>& under_way) {
   if (partitions < 1) {
     return Error{ErrorCode::kInvalidArgument, "the number of partitions must be 1 or more"};
   }

@@ -29,12 +29,19 @@ std::vector<Candidate> Candidates(const ClusterMetadata& metadata, const std::ve
 using Assignment = std::vector<std::vector<NodeId>>;  // the replicas of some partitions
 
 /// `partitions` lists of `replication_factor` nodes each, in view of what the metadata already
-/// placed, and of what is `under_way` to be placed. kInvalidArgument when there are fewer
-/// candidates than replicas.
+/// placed, and of what is `under_way` to be placed. Where the candidates are too few, members that
+/// are down or drained get the remaining replicas: a minority, and never the preferred leader.
+/// kInvalidArgument: the cluster has too few nodes. kFailedPrecondition: too few of them are fit.
 Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
                                    const std::vector<Candidate>& candidates, int32_t partitions,
                                    int32_t replication_factor,
                                    const std::list<Assignment>& under_way = {});
+
+/// The same, but every replica is on a candidate.
+Result<Assignment> PlaceOnCandidates(const ClusterMetadata& metadata,
+                                     const std::vector<Candidate>& candidates, int32_t partitions,
+                                     int32_t replication_factor,
+                                     const std::list<Assignment>& under_way = {});
 
 /// Reorders new partitions, so that those which a node leads are spread over all its shards.
 /// Consecutive partitions go to consecutive shards, and nodes take turns in leading them: left so,

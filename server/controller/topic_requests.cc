@@ -260,8 +260,8 @@ Result<record::Body> ControllerLeader::PlanPartitions(
       return Error{placed.error().code,
                    "topic '" + request.topic + "' asks for " +
                        std::to_string(topic.replication_factor) +
-                       " replicas of each partition, which need as many nodes that are up and not "
-                       "drained: add the partitions when there are enough"};
+                       " replicas of each partition, which need as many nodes, a majority of them "
+                       "up and not drained: add the partitions when there are enough"};
     }
     body.assignment = *std::move(placed);
     SpreadLeadersOverShards(context_.host.ShardCount(), &body.assignment);

@@ -62,7 +62,9 @@ class DrainTest(ClusterTest):
         self.cluster.run("partition", "transfer-leader", "t", "0", "1", "--timeout", "2", check=False)
         self.eventually(lambda: (now := first())["leader"] in (2, 3) and now["leader_epoch"] >= epoch + 2, True)
 
-        self.assertRegex(self.ask("topic create wide --replicas 3", 5), "2 are up and not drained.*node undrain")
+        self.ask("topic create wide --partitions 2 --replicas 3")
+        self.eventually(lambda: (self.voters("wide"), self.leaders("wide")), ({1: 2, 2: 2, 3: 2}, {2: 1, 3: 1}))
+        self.ask("topic delete wide --purge --yes")
         self.ask("node undrain 1")
         self.eventually(lambda: self.leaders("t"), {1: 2, 2: 2, 3: 2})
         self.ask("node drain 3")
@@ -74,6 +76,25 @@ class DrainTest(ClusterTest):
         self.assertIn("lone/0 would have no majority", self.ask("node drain 2", 5))
         self.ask("topic delete lone")
         self.eventually(lambda: "may stop" in self.cluster.run("node", "drain", "2", check=False), True)
+
+    def test_partitions_that_are_created_while_a_node_is_down_reach_it_when_it_returns(self) -> None:
+        self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "transactions.partitions=1"]))
+        self.ask("wait --ready")
+        self.cluster.stop(3)
+        self.eventually(lambda: [node["live"] for node in self.json("cluster status")["nodes"]], [True, True, False])
+        self.ask("topic create t --replicas 3 --timeout 60")
+        self.ask("topic alter t --set retention.ms=1d --partitions 2 --timeout 60")
+        self.ask("produce t --transaction --value one --timeout 60")
+        self.assertEqual(self.ask("consume t --group readers --count 1 --timeout 60"), "one\n")
+        subprocess.run(["kcat", "-b", self.cluster.address(1, "kafka"), "-P", "-t", "on-demand"], input=b"two\n",
+                       timeout=120, check=True)
+
+        self.cluster.start(3)
+        self.ask("wait --caught-up --timeout 60")
+        for topic, partitions in (("t", 2), ("on-demand", 1), ("__consumer_offsets", 1), ("__transaction_state", 1)):
+            self.assertEqual(self.voters(topic), dict.fromkeys((1, 2, 3), partitions), topic)
+        self.cluster.kill(1)
+        self.assertEqual(self.ask("consume t --timeout 60") + self.ask("consume on-demand --timeout 60"), "one\ntwo\n")
 
     def test_a_node_that_has_just_stopped_is_not_caught_up(self) -> None:
         self.begin(3)
@@ -128,9 +149,12 @@ class ShrinkTest(ClusterTest):
             self.assertEqual(self.json("topic describe t")["replicas"], 3)
         self.assertIn("unknown topic config", self.ask("topic alter t --reset retention.msec --replicas 2", 2))
         self.ask("node drain 3")
-        self.eventually(lambda: all("drained" in self.cluster.run("cluster", "nodes", node=n) for n in (1, 2)), True)
+        self.ask("node drain 2 --timeout 1", 5)  # it may not stop, and stays drained
+        self.eventually(lambda: {self.cluster.run("cluster", "nodes", node=n).count("drained") for n in (1, 2, 3)}, {2})
         self.ask("topic alter t --set retention.ms=123456789 --partitions 4", 5)
         self.assertNotIn("123456789", self.ask("topic describe t -o json"))
+        self.assertRegex(self.ask("topic create wide", 5), "need 2 nodes that are up and not drained.*node undrain")
+        self.ask("node undrain 2")
         self.ask("node undrain 3")
         self.eventually(lambda: any("drained" in self.cluster.run("cluster", "nodes", node=n) for n in (1, 2)), False)
         self.ask("topic alter t --reset min.insync.replicas --replicas 1")

@@ -177,12 +177,14 @@ class ConsumeInGroupTest(ClusterCase):
 class FirstGroupTest(ClusterCase):
     def test_a_healthy_node_is_not_blamed_while_too_few_nodes_are_up_for_the_first_group(self) -> None:
         self.cluster = self.enterContext(new_cluster(3))
-        self.cluster.kill(3)
         self.do("topic", "create", "events", "--assignment", "1")
-        # While the controller counts node 3 as up, it creates the groups' topic, and the group gets a coordinator.
+        self.do("node", "drain", "2")
+        self.cluster.kill(3)
+        # While the controller counts two nodes as fit, it creates the groups' topic, and the group gets a coordinator.
         for node in (1, 2):
-            self.eventually(lambda node=node: [one["live"] for one in self.json("cluster", "nodes", node=node)["nodes"]]
-                            == [True, True, False], "node 3 to count as down")
+            self.eventually(lambda node=node: [one["live"] and not one["draining"]
+                                               for one in self.json("cluster", "nodes", node=node)["nodes"]]
+                            == [True, False, False], "only node 1 to count as fit")
         self.eventually(lambda: b"has no coordinator" in self.jangada(
             "consume", "events", "--group", "first", "--count", "1", "--timeout", "2").stderr, "the cause to be named")
 

@@ -84,7 +84,7 @@ class FaultTest(DevCase):
     def meet(self, fault: str) -> tuple[str, list[str]]:
         """Returns the line of a fault that did not aim at the controller, and the nodes' logs once it is over."""
         with DevRun("--nodes", "3", "--faults", fault, "--calm", "1s", "--seed", "1") as run:
-            run.create_topic("events")
+            run.cli("topic", "create", "events", "--if-not-exists")
             run.cli("produce", "events", "--value", "kept")
             run.await_output(rf"(?s)(Z {fault}: (node \d, the leader of partition 0 of events|all|each).*){{2}}")
             line = next(one for one in run.output().splitlines() if f"Z {fault}:" in one and "controller" not in one)

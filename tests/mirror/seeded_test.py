@@ -206,7 +206,6 @@ class Regions(contextlib.ExitStack):
         do(self.primary, "wait", "--caught-up")
 
     def kill_or_start_node_of_standby(self):
-        """While one is down, the standby cannot create topics."""
         if all(node.runs() for node in self.standby.members.values()):
             self.standby.kill(self.chance.randint(1, 3))
             return "killed"

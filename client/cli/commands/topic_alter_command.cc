@@ -53,13 +53,20 @@ Status CheckOptions(const AlterOptions& options) {
   return {};
 }
 
-/// New partitions go only to nodes that are up and not drained.
+/// Each replica of a new partition needs a node, and a majority of them one that is fit.
 Status CheckNodesTakePartitions(const std::vector<NodeView>& nodes, int32_t replicas) {
+  const auto has_joined = [](const NodeView& node) { return !node.grpc_address.empty(); };
   const auto is_fit = [](const NodeView& node) { return node.live && !node.draining; };
-  if (std::ranges::count_if(nodes, is_fit) >= replicas) return {};
+  const int32_t majority = (replicas / 2) + 1;
+  if (std::ranges::count_if(nodes, has_joined) >= replicas &&
+      std::ranges::count_if(nodes, is_fit) >= majority) {
+    return {};
+  }
   return Error{ErrorCode::kFailedPrecondition,
-               "new partitions need " + Counted(replicas, "node") +
-                   " up and not drained: start or undrain the others, or leave out --partitions"};
+               "new partitions need " + Counted(replicas, "node") + ", " +
+                   std::to_string(majority) +
+                   " of them up and not drained: start or undrain more nodes, or leave out "
+                   "--partitions"};
 }
 
 /// Finds what would refuse the new numbers, before the settings or the replicas have changed.

@@ -14,7 +14,6 @@
 #include <cstdlib>
 #include <iostream>
 #include <string>
-#include <thread>
 
 using jangada::ErrorCode;
 using jangada::client::BootstrapFromEnvironment;
@@ -67,11 +66,7 @@ int main(int argc, char** argv) {
   std::signal(SIGTERM, [](int) { stopping = true; });
 
   const auto client = Client::Make({.bootstrap = BootstrapFromEnvironment()}).value();
-  auto created = client->CreateTopic({.name = "ledger", .partitions = 1}, kTimeoutMs);
-  while (!created.ok() && created.error().code == ErrorCode::kFailedPrecondition) {
-    std::this_thread::sleep_for(std::chrono::seconds(1));  // a node is down
-    created = client->CreateTopic({.name = "ledger", .partitions = 1}, kTimeoutMs);
-  }
+  const auto created = client->CreateTopic({.name = "ledger", .partitions = 1}, kTimeoutMs);
   // If the answer to the first try is lost, the library's second try finds the topic.
   if (!created.ok() && created.error().code != ErrorCode::kAlreadyExists) created.value();
   Producer producer(*client, {.idempotent = !is_naive});

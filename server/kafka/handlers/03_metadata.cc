@@ -1,6 +1,6 @@
 // Metadata, key 3, v0 to v13. Topics by name; from v12 on also by id. No list (v0: an empty one)
 // asks for all. A topic that is not there is created, if the client and the operator allow it, once
-// as many nodes live as it is to have replicas; until it is served its client is told
+// the nodes for a majority of its replicas live; until it is served its client is told
 // LEADER_NOT_AVAILABLE and asks again. A partition's leader epoch is the Raft term of its leader.
 // Topics that the caller may not describe are left out of the full list; asked for by name, they
 // get the same error whether or not they exist.
@@ -146,6 +146,12 @@ std::map<std::string, Code> ToCreate(const Call<MetadataRequest>& call) {
   return names;
 }
 
+/// Spares the controller the requests that it would certainly refuse.
+bool HasNodesFor(const Broker& broker, int32_t replicas) {
+  const auto live = static_cast<int32_t>(broker.LiveNodes().size());
+  return live > replicas / 2 && std::max(live, CountStayingNodes(*broker.metadata())) >= replicas;
+}
+
 }  // namespace
 
 void HandleMetadata(Call<MetadataRequest> call) {
@@ -158,7 +164,7 @@ void HandleMetadata(Call<MetadataRequest> call) {
   const auto answer = [work] { work->call.Continue([work] { AnswerMetadata(*work); }); };
   HandlerContext& shared = work->call.shared();
   const int32_t replicas = DefaultReplicas(shared, *shared.broker.metadata());
-  if (work->created.empty() || static_cast<int32_t>(shared.broker.LiveNodes().size()) < replicas) {
+  if (work->created.empty() || !HasNodesFor(shared.broker, replicas)) {
     return shared.broker.AwaitHandovers(answer);
   }
   const bool is_default = shared.default_replicas <= 0;

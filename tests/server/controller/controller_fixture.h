@@ -204,6 +204,7 @@ class ControllerTest : public testing::Test {
         for (const auto& [other, machine] : log_.machines) {
           NodeStatus status;
           status.from = other;
+          status.condition.draining = drained_.contains(other);
           if (levels_.contains(other)) status.condition.feature_level = levels_.at(other);
           hears->liveness.OnStatus(status, executor_.NowUs());
         }
@@ -244,6 +245,7 @@ class ControllerTest : public testing::Test {
   std::set<GroupId> ready_;  // groups whose leaders are ready
   int64_t finalize_upgrade_after_us_ = -1;
   std::map<NodeId, uint32_t> levels_;  // the feature levels that nodes tell; else the first
+  std::set<NodeId> drained_;
   std::map<int, std::unique_ptr<TestNode>> nodes_;
 };
 

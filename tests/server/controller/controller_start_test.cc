@@ -138,7 +138,8 @@ TEST_F(ControllerStartTest, ALeaderThatHasJustStartedGivesTheOthersAMomentAndNoM
   RunForSeconds(2);
   EXPECT_FALSE(answer->has_value()) << "node 3 may be a moment behind";
   RunForSeconds(2);
-  EXPECT_EQ(Outcome(answer).error().code, ErrorCode::kFailedPrecondition);
+  ASSERT_TRUE(Outcome(answer).ok());
+  EXPECT_EQ(node(1).metadata->FindTopic("u")->partitions[0].replicas.back(), NodeId(3));
 }
 
 TEST_F(ControllerStartTest, ANodeCorrectsTheAddressesThatACopyOfItRegistered) {

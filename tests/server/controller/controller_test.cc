@@ -209,19 +209,23 @@ TEST_F(ControllerTest, ConfigsAreJudgedWithTheReplicasOfTheirTopic) {
   EXPECT_EQ(factor(), 2);
 }
 
-TEST_F(ControllerTest, ReplicasNeedLiveNodes) {
+TEST_F(ControllerTest, NewPartitionsGetThreeReplicasWhileOneNodeOfThreeIsDown) {
   BootThree();
   node(3).TakeDown();
   RunForSeconds(5);
-  const Result<Uuid> refused = CreateTopic(1, Topic("t", 1, 3));
-  ASSERT_FALSE(refused.ok());
-  EXPECT_EQ(refused.error().code, ErrorCode::kFailedPrecondition);
-  EXPECT_NE(refused.error().message.find("only 2"), std::string::npos) << refused.error();
-  EXPECT_TRUE(CreateTopic(1, Topic("t", 1, 2)).ok());
-  // That of the groups waits for three: it would have fewer replicas for ever.
+  ASSERT_TRUE(CreateTopic(1, Topic("t", 1, 3)).ok());
+  ASSERT_TRUE(Wait([&](auto done) {
+                node(2).controller->CreatePartitions({"t", 4, {}}, std::move(done));
+              }).ok());
   server::CreateTopic own = Topic(kGroupsTopic, 4, 1);
   own.kind = TopicKind::kGroups;
-  EXPECT_EQ(CodeOfCreation(1, own), ErrorCode::kFailedPrecondition);
+  ASSERT_TRUE(CreateTopic(1, own).ok());
+  for (const char* name : {"t", kGroupsTopic}) {
+    for (const PartitionInfo& partition : node(1).metadata->FindTopic(name)->partitions) {
+      ASSERT_EQ(partition.replicas.size(), 3U) << name;
+      EXPECT_EQ(partition.replicas.back(), NodeId(3)) << name;
+    }
+  }
 }
 
 TEST_F(ControllerTest, ALeaderThatWasReplacedWithoutKnowingItRefusesNothing) {
@@ -276,7 +280,8 @@ TEST_F(ControllerTest, ACreationThatWasMadeIsNotRefusedWhenItIsRepeated) {
   node(2).controller->CreateTopic(Topic("t", 1, 3), [&](auto result) { answer = result; });
   RunForSeconds(0.5);
   ASSERT_TRUE(node(1).metadata->FindTopic("t"));
-  node(3).TakeDown();  // now there are too few nodes for it
+  node(3).TakeDown();
+  drained_.insert(NodeId(2));  // now too few nodes are fit for the topic
   RunForSeconds(12);
   ASSERT_TRUE(answer.has_value());
   EXPECT_TRUE(answer->ok()) << answer->error();
@@ -288,12 +293,12 @@ TEST_F(ControllerTest, ARefusalBehindAnAttemptOfUnknownFateIsOfUnknownFate) {
   log_.lose_fates = true;
   std::optional<Result<Uuid>> answer;
   node(1).controller->CreateTopic(Topic("t", 1, 3), [&](auto result) { answer = result; });
-  node(3).TakeDown();
+  for (const int id : {2, 3}) node(id).TakeDown();
   RunForSeconds(8);
   ASSERT_TRUE(answer.has_value());
   ASSERT_FALSE(answer->ok());
   EXPECT_EQ(answer->error().code, ErrorCode::kTimeout);
-  EXPECT_NE(answer->error().message.find("only"), std::string::npos) << answer->error();
+  EXPECT_NE(answer->error().message.find("are up"), std::string::npos) << answer->error();
 }
 
 TEST_F(ControllerTest, ACreationThatWasMadeAndDeletedSinceIsNeitherRefusedNorMadeAgain) {

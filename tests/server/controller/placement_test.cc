@@ -151,6 +151,62 @@ TEST(Placement, RefusesWhatCannotBePlaced) {
   }
 }
 
+TEST(Placement, UnfitNodesGetOnlyTheMinorityThatFitNodesCannotTake) {
+  for (int nodes = 1; nodes <= 7; ++nodes) {
+    const ClusterMetadata metadata = ClusterOf(nodes, 0);
+    for (int fit = 0; fit <= nodes; ++fit) {
+      std::vector<Candidate> candidates = AllOf(metadata);
+      candidates.resize(static_cast<size_t>(fit));
+      const auto is_fit = [fit](NodeId node) { return node <= NodeId(fit); };
+      for (int replicas = 1; replicas <= nodes; ++replicas) {
+        SCOPED_TRACE(testing::Message() << replicas << " on " << fit << " of " << nodes);
+        const auto placed = PlacePartitions(metadata, candidates, 12, replicas);
+        ASSERT_EQ(placed.ok(), 2 * fit > replicas);
+        if (!placed.ok()) {
+          EXPECT_EQ(placed.error().code, ErrorCode::kFailedPrecondition);
+          continue;
+        }
+        for (const std::vector<NodeId>& list : *placed) {
+          EXPECT_EQ(std::ssize(std::set<NodeId>(list.begin(), list.end())), replicas);
+          EXPECT_EQ(std::ranges::count_if(list, is_fit), std::min(fit, replicas));
+          EXPECT_TRUE(is_fit(list.front()));
+        }
+        if (fit >= replicas) continue;
+        EXPECT_LE(Range(Count(*placed).leaders, candidates), 1);
+      }
+    }
+  }
+}
+
+TEST(Placement, UnfitNodesShareTheirReplicasAndAddARack) {
+  const ClusterMetadata metadata = ClusterOf(6, 3);
+  const auto placed = PlacePartitions(metadata, Candidates(metadata, Nodes({1, 2})), 8, 3);
+  const std::map<NodeId, int> expected = {
+      {NodeId(1), 8}, {NodeId(2), 8}, {NodeId(3), 4}, {NodeId(6), 4}};
+  EXPECT_EQ(Count(placed.value()).replicas, expected);
+}
+
+TEST(Placement, ANodeThatIsUnregisteredLeavingOrWithoutItsDiskGetsNoReplica) {
+  const auto refusal = [](const auto& change) {
+    ClusterMetadata metadata = ClusterOf(3, 0);
+    change(metadata, metadata.nodes.at(NodeId(3)));
+    const auto placed = PlacePartitions(metadata, Candidates(metadata, Nodes({1, 2})), 1, 3);
+    return placed.ok() ? "" : placed.error().message;
+  };
+  EXPECT_NE(refusal([](auto&, NodeInfo& node) { node.disk_id = {}; }).find("only 2 have joined"),
+            std::string::npos);
+  EXPECT_NE(refusal([](auto&, NodeInfo& node) { node.grpc = {}; }), "");
+  EXPECT_NE(refusal([](auto&, NodeInfo& node) { node.removing = true; }), "");
+  EXPECT_NE(refusal([](auto& all, NodeInfo& node) { all.lost_disks = {node.disk_id}; }), "");
+}
+
+TEST(Placement, ARestoreWaitsForAFitNodeForEachReplica) {
+  const ClusterMetadata metadata = ClusterOf(3, 0);
+  const auto placed = PlaceOnCandidates(metadata, Candidates(metadata, Nodes({1, 2})), 1, 3);
+  ASSERT_FALSE(placed.ok());
+  EXPECT_EQ(placed.error().code, ErrorCode::kFailedPrecondition);
+}
+
 TEST(Placement, CandidatesAreRegisteredFitAndStay) {
   ClusterMetadata metadata = ClusterOf(3, 0);
   MustApply(record::AdmitNode{NodeId(4)}, &metadata);

@@ -157,7 +157,14 @@ TEST_F(KafkaTopics, ATopicThatIsNotThereIsMadeIfTheClientAllowsIt) {
   EXPECT_EQ(response.topics[0].partitions.at(0).replica_nodes.size(), 3u);
 }
 
+TEST_F(KafkaTopics, ATopicIsMadeWhileOneNodeOfThreeIsDown) {
+  broker_.SetDead(NodeId(3));
+  Ask(Named("new"), 4);
+  EXPECT_THAT(broker_.admin_calls(), ElementsAre("CreateTopic new 1x0"));
+}
+
 TEST_F(KafkaTopics, ATopicIsMadeOnlyOnceEnoughNodesLive) {
+  broker_.SetDead(NodeId(2));
   broker_.SetDead(NodeId(3));
   EXPECT_EQ(Ask(Named("new"), 4).topics[0].error_code, Code::kLeaderNotAvailable);
   EXPECT_THAT(broker_.admin_calls(), IsEmpty());
