@@ -131,7 +131,7 @@ std::vector<Api> LowerRows() {
       Row<DescribeGroupsRequest, HandleDescribeGroups>("DescribeGroups", {.min = 0, .max = 6}),
       Row<ListGroupsRequest, HandleListGroups>("ListGroups", {.min = 0, .max = 5}),
       Row<SaslHandshakeRequest, HandleSaslHandshake>("SaslHandshake", {.min = 0, .max = 1}),
-      Row<ApiVersionsRequest, HandleApiVersions>("ApiVersions", {.min = 0, .max = 5}, kLookup),
+      Row<ApiVersionsRequest, HandleApiVersions>("ApiVersions", {.min = 0, .max = 5}, kRead),
       Row<CreateTopicsRequest, HandleCreateTopics>("CreateTopics", {.min = 0, .max = 7}),
       Row<DeleteTopicsRequest, HandleDeleteTopics>("DeleteTopics", {.min = 0, .max = 6}),
       Row<DeleteRecordsRequest, HandleDeleteRecords>("DeleteRecords", {.min = 0, .max = 2}),

@@ -17,7 +17,7 @@ enum class Ordering : uint8_t {
   kProduce,  // ProduceOrder keeps each partition's batches in order
   kCommit,   // the commits of a group reach its coordinator in order
   kRead,
-  /// Tells of nodes, topics or versions. It starts once all before it are answered, or its answer
+  /// Tells of nodes or topics. It starts once all before it are answered, or its answer
   /// would grow old behind theirs. Of later requests it holds back only those that change topics.
   kLookup,
   // These wait for other clients, so they hold back no later request but a lookup.

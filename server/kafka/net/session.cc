@@ -151,7 +151,8 @@ void Session::Sweep(int64_t now_us) {
   if (const auto why = LogsInSlowly(now_us)) return Refuse(*why);
   if (HoldsBack() && request_bytes_->full()) {
     return Refuse(
-        "replies waited behind a member that joins, and there was no buffer space for others");
+        "requests or replies waited behind a member that joins, and there was no buffer space for "
+        "others");
   }
   if (HasEnough() || MutedUs() > 0 || (HasFrame() && !waiting_for_room_)) {
     frame_since_us_ = still_since_us_ = now_us;  // nothing of it is read: it is not to blame
@@ -225,7 +226,8 @@ std::optional<int64_t> Session::OldestProduceUs() const {
 
 bool Session::HoldsBack() const {
   if (slots_.empty() || slots_.front().reply) return false;
-  return slots_.front().parked && bytes_ > kSmallReply;
+  const size_t unstarted = queued_ ? queued_->frame.size() + frame_share_.bytes() : 0;
+  return slots_.front().parked && bytes_ + unstarted > kSmallReply;
 }
 
 // ---- reading ----

@@ -315,7 +315,21 @@ TEST_F(KafkaListener, RepliesBehindAParkedJoinDoNotFillTheNode) {
   broker_.fake_groups().join.hold = true;
   Client member(port());
   ASSERT_TRUE(member.Send(EncodeRequest(LargeJoin(), 5)));
-  ASSERT_TRUE(member.Send(EncodeRequest(MetadataRequest{}, 9)));
+  ASSERT_TRUE(member.Send(
+      EncodeRequest(DescribeTopicPartitionsRequest{.response_partition_limit = 2000}, 0)));
+  EXPECT_TRUE(member.Ended());
+  Client other(port());
+  Greet(other);
+  broker_.fake_groups().join.Release();  // the broker outlives the dispatcher here
+}
+
+TEST_F(KafkaListener, ALookupBehindAParkedJoinDoesNotFillTheNode) {
+  Start({.max_request_bytes_in_flight = 10'000});
+  broker_.fake_groups().join.hold = true;
+  Client member(port());
+  ASSERT_TRUE(member.Send(EncodeRequest(LargeJoin(), 5)));
+  const std::vector<MetadataRequest::Topic> topics(100, {.name = std::string(200, 't')});
+  ASSERT_TRUE(member.Send(EncodeRequest(MetadataRequest{.topics = topics}, 9)));
   EXPECT_TRUE(member.Ended());
   Client other(port());
   Greet(other);
