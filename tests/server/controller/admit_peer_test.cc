@@ -25,8 +25,10 @@ TEST(AdmitPeer, RefusesAnotherClusterAnotherDiskAndOneselfWithSentences) {
     ASSERT_FALSE(status.ok());
     EXPECT_EQ(status.error().code, ErrorCode::kPermissionDenied);
   }
-  EXPECT_NE(AdmitPeer(self, &metadata, other_disk).error().message.find("jangada node remove 2"),
-            std::string::npos);
+  const Error replaced = AdmitPeer(self, &metadata, other_disk).error();
+  EXPECT_EQ(replaced.reason, ErrorReason::kReplaced);
+  EXPECT_TRUE(replaced.message.starts_with("node 2 was replaced")) << replaced;
+  EXPECT_EQ(AdmitPeer(self, &metadata, stranger).error().reason, ErrorReason::kNotAMember);
   PeerIdentity newer = good;
   newer.protocol_version = 2;
   EXPECT_EQ(AdmitPeer(self, &metadata, newer).error().code, ErrorCode::kUnsupportedVersion);
