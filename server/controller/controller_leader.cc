@@ -413,9 +413,8 @@ VoterView ControllerLeader::LookAtVoters(const raft::RaftStatus& status) {
                  .live = liveness.LiveNodes(now_us),
                  .leader = options_.self.id};
   std::vector<NodeId> absent = view.voters;
-  std::erase(absent, options_.self.id);
-  for (const auto& [id, node] : liveness.Nodes(now_us)) {
-    if (node.live && node.condition.disk_stalled_ms == 0) std::erase(absent, id);
+  std::erase_if(absent, [&](NodeId id) { return liveness.CanVote(id, now_us); });
+  for (const NodeId id : view.live) {
     if (liveness.MayLead(id, now_us) && IsCaughtUp(status, id)) view.ready.push_back(id);
   }
   view.dead = absences_.Update(absent, now_us);
@@ -428,7 +427,7 @@ void ControllerLeader::AdjustMembership() {
   const raft::RaftStatus status = group_.status();
   ControllerMembers members = PlaceController(metadata(), LookAtVoters(status));
   if (members.voters.empty()) return;
-  const auto is_live = [&](NodeId node) { return context_.liveness.IsLive(node, now_us); };
+  const auto is_live = [&](NodeId node) { return context_.liveness.CanVote(node, now_us); };
   const MembershipStep step = NextMembershipStep(
       options_.self.id, {std::move(members.voters), std::move(members.learners)}, status, is_live);
   if (std::holds_alternative<StepNone>(step)) {

@@ -40,6 +40,11 @@ std::optional<int64_t> Liveness::LastContactUs(NodeId node) const {
   return it == contact_us_.end() ? std::nullopt : it->second;
 }
 
+bool Liveness::CanVote(NodeId node, int64_t now_us) const {
+  const auto it = signs_.find(node);
+  return IsLive(node, now_us) && (it == signs_.end() || it->second.condition.disk_stalled_ms == 0);
+}
+
 bool Liveness::IsFit(NodeId node, int64_t now_us) const {
   if (!IsLive(node, now_us)) return false;
   auto it = signs_.find(node);

@@ -33,6 +33,8 @@ class Liveness {
   std::optional<int64_t> LastContactUs(NodeId node) const;
   /// It was live at some time since this node started.
   bool WasHeard(NodeId node) const { return node == self_ || contact_us_.contains(node); }
+  /// Live, and with a disk that does not hang: a majority may count on it.
+  bool CanVote(NodeId node, int64_t now_us) const;
   /// Live, and not being stopped: fit to get a leadership or a replica.
   bool IsFit(NodeId node, int64_t now_us) const;
   /// Fit, and with a disk that works and has room for produced records: fit to lead.

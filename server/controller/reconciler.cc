@@ -269,7 +269,7 @@ void Reconciler::Impl::OnUnsettledStatus(GroupId group,
   busy.erase(group);
   const PartitionInfo* partition = metadata->FindGroup(group);
   if (partition == nullptr || !status || !led.contains(group)) return;
-  const auto is_live = [this](NodeId node) { return context.liveness.IsLive(node, Now()); };
+  const auto is_live = [this](NodeId node) { return context.liveness.CanVote(node, Now()); };
   MembershipStep step =
       NextMembershipStep(options.self, {partition->replicas, {}}, *status, is_live);
   if (std::holds_alternative<StepNone>(step)) return OnSettled(group, *partition);

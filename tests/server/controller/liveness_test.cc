@@ -101,5 +101,16 @@ TEST(Liveness, ANodeThatKeepsSayingThatItDoesNotHearThisOneIsHeardButNotLive) {
   EXPECT_TRUE(liveness.IsLive(NodeId(2), 5 * kSecond));
 }
 
+TEST(Liveness, ANodeWhoseDiskHangsLivesButCannotVote) {
+  Liveness liveness(NodeId(1));
+  NodeStatus status = StatusOf(2);
+  liveness.OnStatus(status, 0);
+  EXPECT_TRUE(liveness.CanVote(NodeId(2), 0));
+  status.condition.disk_stalled_ms = 4'000;
+  liveness.OnStatus(status, kSecond);
+  EXPECT_TRUE(liveness.IsLive(NodeId(2), kSecond));
+  EXPECT_FALSE(liveness.CanVote(NodeId(2), kSecond));
+}
+
 }  // namespace
 }  // namespace jangada::server
