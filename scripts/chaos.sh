@@ -13,5 +13,5 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 case " $* " in *" --help "* | *" -h "*) exec python3 "$ROOT/tests/chaos/chaos.py" --help ;; esac
 ((EUID == 0)) || die "chaos.sh creates network namespaces and mounts disks: run it as root."
-[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server chaos_client kafka_client busy_client bank_client compact_client check_history steady_timers
+[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server chaos_client kafka_client busy_client bank_client compact_client watched_clients check_history steady_timers
 exec python3 "$ROOT/tests/chaos/chaos.py" "$@"

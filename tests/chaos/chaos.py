@@ -16,6 +16,8 @@ python-bank, a second bank through that package and stock librdkafka, which abor
 that accept, retry and reject jobs. Busy is paced, at ten times --rate.
 Slow links, lost answers, the procedures of the manual, and a bucket that is slow, failing or away join the faults.
 With that bucket some topics are tiered, and at the end it must be sound, hold only what a restore needs, and restore every topic.
+Lasting faults of one node join them too; --faults lasting names all of these. Such a fault ends only when running and newly
+started clients of five libraries all make progress, or are stuck. A client that is stuck fails the run.
 """
 
 import argparse
@@ -36,6 +38,8 @@ from tests.chaos import copies
 from tests.chaos import faults
 from tests.chaos.faults import ALONE, COMPACTION_FAULTS, FAULTS, FURTHER_FAULTS, OVERLAPPING, stands_alone
 from tests.chaos.lab import ROOT, Lab, LabError
+from tests.chaos.lasting import judge
+from tests.chaos.lasting.faults import LASTING_FAULTS
 from tests.chaos.timeline import picture
 from tests.chaos.workloads import DEFAULT_WORKLOADS, KINDS
 
@@ -55,7 +59,7 @@ def parse_arguments(arguments):
     parser = argparse.ArgumentParser(
         prog="chaos.sh", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
         epilog="Exit: 0 no anomaly, 1 an anomaly, a class of faults that was never injected, too few acknowledgements, "
-               "or a cluster that did not come back, 2 wrong arguments.")
+               "a stuck client, or a cluster that did not come back, 2 wrong arguments.")
     parser.add_argument("--faults", metavar="WORD[,WORD...]",
                         help="classes of faults, of: " + ", ".join(FAULTS) + " (default: all); and of these, "
                              "by default only with --everything: " + ", ".join(FURTHER_FAULTS))
@@ -70,7 +74,7 @@ def parse_arguments(arguments):
     who.add_argument("--compact", action="store_const", dest="workload", const="compact",
                      help="the workload of a compacted topic, in place of the others")
     who.add_argument("--everything", action="store_const", dest="workload", const="everything",
-                     help="all workloads in one cluster, with slow links, a bucket and procedures among the faults")
+                     help="all workloads in one cluster, with slow links, a bucket, procedures and lasting faults")
     who.add_argument("--workload", choices=(*DEFAULT_WORKLOADS, "python", "python-bank", "queue", "both", "all"),
                      default="all",
                      help="who writes and reads meanwhile; both: grpc and kafka; all: those and busy (default: all)")
@@ -86,6 +90,7 @@ def parse_arguments(arguments):
     usual = [*FAULTS, *(COMPACTION_FAULTS if "compact" in options.workloads else ())]
     known = [*usual, *FURTHER_FAULTS]
     options.faults = (known if is_everything else usual) if options.faults is None else options.faults.split(",")
+    options.faults = [one for word in options.faults for one in (LASTING_FAULTS if word == "lasting" else [word])]
     if options.rate is None:
         options.rate = 60 if is_everything else 300
     if options.partitions is None:
@@ -182,12 +187,12 @@ def report(schedule, workloads, options):
     """A table a workload, then what was injected, then what each workload did."""
     for workload in workloads:
         say("")
-        say(f"{workload.name:<12}{'faults':>8}{'silence p50':>14}{'p99':>9}{'max':>9}   seconds without any acknowledgement, a fault")
+        say(f"{workload.name:<20}{'faults':>8}{'silence p50':>14}{'p99':>9}{'max':>9}   seconds without any acknowledgement, a fault")
         for word in options.faults:
             waits = [longest_silence(workload.progress, start, end + AFTERMATH)
                      for name, start, end in schedule.events if name == word]
             if waits:
-                say(f"{word:<12}{len(waits):>8}{percentile(waits, 0.5):>14.2f}{percentile(waits, 0.99):>9.2f}"
+                say(f"{word:<20}{len(waits):>8}{percentile(waits, 0.5):>14.2f}{percentile(waits, 0.99):>9.2f}"
                     f"{max(waits):>9.2f}")
     say("")
     for word in options.faults:
@@ -293,7 +298,9 @@ def run(options):
     (options.dir / "timeline.svg").write_text(
         picture({workload.name: workload.progress for workload in lab.workloads}, schedule.events, schedule.began,
                 ended - schedule.began, f"Acknowledgements under faults: {options.nodes} nodes, seed {options.seed}"))
-    problems += too_few(lab.workloads)
+    for line in judge.table(lab.pauses):
+        say(line)
+    problems += judge.problems(lab.pauses) + too_few(lab.workloads)
     problems += [f"{word} was never injected" for word in options.faults if schedule.counts[word] == 0]
     good = True
     told = [workload for workload in lab.workloads if workload.history]  # busy judges itself

@@ -63,6 +63,12 @@ class PartsTest(unittest.TestCase):
         topics = [topic for kind in chaos.KINDS.values() for topic in kind.topics]
         self.assertEqual(len(topics), len(set(topics)))
 
+    def test_lasting_faults_strike_alone_with_everything_or_by_their_common_name(self):
+        lasting = list(chaos.LASTING_FAULTS)
+        self.assertEqual(chaos.parse_arguments(["--faults", "kill,lasting"]).faults, ["kill", *lasting])
+        self.assertLessEqual(set(lasting), set(chaos.parse_arguments(["--everything"]).faults))
+        self.assertTrue(all(chaos.stands_alone(word, 5) for word in lasting))
+
     def test_objects_that_no_restore_needs_are_found_by_their_keys(self):
         def dated(kind, date_ms):
             return f"id/000000/{kind}/{bucket_check.LAST_DATE_MS - date_ms}-1-80"

@@ -20,6 +20,11 @@ def run(*words):
     return result.stdout
 
 
+def thaw(path):
+    """Does nothing to a file system that is not frozen."""
+    subprocess.run(["fsfreeze", "--unfreeze", path], capture_output=True)
+
+
 class Disk:
     def __init__(self, folder, size_bytes=2 << 30):
         self.image = pathlib.Path(folder) / "disk.img"
@@ -71,6 +76,13 @@ class Disk:
     def drain(self):
         (self.path / "filler").unlink(missing_ok=True)
         run("sync", "-f", self.path)  # else it comes back after a power loss
+
+    def freeze(self):
+        """Every write and sync hangs until `thaw`. A process that hangs so cannot even be killed."""
+        run("fsfreeze", "--freeze", self.path)
+
+    def thaw(self):
+        thaw(self.path)
 
     def wipe(self):
         run("rm", "-rf", self.data)

@@ -14,6 +14,7 @@ from tests.chaos import compact_check
 from tests.chaos import copies
 from tests.chaos import queue_check
 from tests.chaos.lab import REPLICAS, LabError, retry
+from tests.chaos.lasting.faults import LASTING_FAULTS
 from tests.chaos.network import CLIENTS, Network
 from tests.chaos.procedures import PROCEDURES
 
@@ -451,7 +452,7 @@ FAULTS = {
 
 COMPACTION_FAULTS = {"away": away}  # only with a compacted topic
 # These strike with --everything, and where they are named.
-FURTHER_FAULTS = {"slow-link": slow_link, "lost-answers": lost_answers, "bucket": bucket, **PROCEDURES}
+FURTHER_FAULTS = {"slow-link": slow_link, "lost-answers": lost_answers, "bucket": bucket, **PROCEDURES, **LASTING_FAULTS}
 
 # These may strike while another fault is under way.
 OVERLAPPING = ("kill", "pause", "partition", "tcp", "slow-fsync", "clock", "membership", "slow-link", "bucket")
@@ -461,7 +462,7 @@ ALONE = ("corrupt", "rot", "empty-disk", "rolling")
 
 def stands_alone(word, nodes):
     """Where every node has every replica a change of members takes a node away."""
-    return word in (*ALONE, *COMPACTION_FAULTS, *PROCEDURES) or (word == "membership" and nodes == REPLICAS)
+    return word in (*ALONE, *COMPACTION_FAULTS, *PROCEDURES, *LASTING_FAULTS) or (word == "membership" and nodes == REPLICAS)
 
 
 def seeded(seed, number):

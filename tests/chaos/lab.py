@@ -15,7 +15,7 @@ import time
 from tests.fixture import fake_clock, local_cluster
 from tests.fixture.local_cluster import BIN, MIXED_SHARDS, ROOT  # ROOT for chaos.py
 from tests.chaos import bucket, compact_check
-from tests.chaos.disk import Disk
+from tests.chaos.disk import Disk, thaw
 from tests.chaos.network import BUCKET_ADDRESS, CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
 from tests.chaos.workloads import DEFAULT_WORKLOADS, KINDS, Target
 
@@ -43,6 +43,7 @@ def remove_leftovers(folder):
         subprocess.run(["ip", "netns", "del", name])
     for line in pathlib.Path("/proc/mounts").read_text().splitlines():
         if line.split()[1].startswith(f"{folder}/"):
+            thaw(line.split()[1])
             subprocess.run(["umount", "-l", line.split()[1]])
 
 
@@ -149,6 +150,7 @@ class Lab:
         self.names = workloads
         self.workloads = []
         self.helpers = []  # processes that a fault may have left behind
+        self.pauses = []   # of the clients that were watched during lasting faults
         self.losing_data = threading.Lock()  # at most one node at a time has lost what was synced
         self.corrupted = None  # this node's damage may not all be found yet
         try:
@@ -418,6 +420,9 @@ class Lab:
     def close(self):
         for workload in self.workloads:
             workload.close()
+        for node in self.nodes.values():
+            if node.disk.mounted:
+                node.disk.thaw()
         processes = [node.process for node in self.nodes.values()] + self.helpers + list(self.proxies.values())
         for process in processes:
             if process is not None and process.poll() is None:

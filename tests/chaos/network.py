@@ -18,9 +18,10 @@ PROXY_MARK = 77     # on the proxy's own connections, which must not be led back
 RULES = """
 table inet chaos {
   set blocked { type ipv4_addr; }
-  chain input { type filter hook input priority 0; policy accept; ip saddr @blocked drop; }
+  set unheard { type ipv4_addr; }
+  chain input { type filter hook input priority 0; policy accept; ip saddr @blocked drop; ip saddr @unheard tcp dport %d drop; }
 }
-"""
+""" % PEER_PORT
 
 
 def run(*words, stdin=None):
@@ -107,6 +108,12 @@ class Network:
     def unblock(self, pairs):
         with self.blocking:
             self._set_blocked(self.blocked - set(pairs))
+
+    def close_peer_port(self, node, senders):
+        """The node gets no message from `senders`, until the next call, but they still get its messages: a node sends on
+        the connections that it opens. `block` would also drop TCP's acknowledgements, and so stop both directions."""
+        elements = "".join(f"add element inet chaos unheard {{{self.address(sender)}}}\n" for sender in senders)
+        self._nft(node, f"flush set inet chaos unheard\n{elements}")
 
     def heal(self):
         self._set_blocked(set())
