@@ -66,7 +66,7 @@ LIBRARIES = {library.name: library for library in (
     Library("C++", GRPC_PORT, 3, OWN_ROLES, lambda: [BIN / "watched_clients"]),
     Library("Python", GRPC_PORT, 3, OWN_ROLES, python_program("python_clients")),
     Library("jangada", GRPC_PORT, 3, ("producer", "reader", "member", "worker"), None),
-    Library("generated", GRPC_PORT, 15, ("producer", "stream-producer", "reader"), python_program("generated_clients")),
+    Library("generated", GRPC_PORT, 20, ("producer", "stream-producer", "reader"), python_program("generated_clients")),
     Library("librdkafka", KAFKA_PORT, 60, 4 * ("producer", "idempotent-producer", "member"),
             python_program("librdkafka_clients")),
     Library("Java", KAFKA_PORT, 30, 4 * ("producer", "member"), java_program),
