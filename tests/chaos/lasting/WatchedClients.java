@@ -13,9 +13,18 @@ import org.apache.kafka.common.serialization.StringSerializer;
 class WatchedClients {
   static final Duration SEND_INTERVAL = Duration.ofMillis(500);
 
-  static void produce(String addresses, String topic, String name) {
-    var producer = new KafkaProducer<>(Map.<String, Object>of("bootstrap.servers", addresses, "client.id", name),
+  static KafkaProducer<String, String> producer(String addresses, String name) {
+    return new KafkaProducer<>(Map.<String, Object>of("bootstrap.servers", addresses, "client.id", name),
         new StringSerializer(), new StringSerializer());
+  }
+
+  static KafkaConsumer<String, String> consumer(String addresses, String name) {
+    return new KafkaConsumer<>(Map.<String, Object>of("bootstrap.servers", addresses, "group.id", name),
+        new StringDeserializer(), new StringDeserializer());
+  }
+
+  static void produce(String addresses, String topic, String name) {
+    var producer = producer(addresses, name);
     while (true) {
       producer.send(new ProducerRecord<>(topic, "x"), (written, error) -> {
         if (error == null) System.out.println(name);
@@ -26,8 +35,7 @@ class WatchedClients {
   }
 
   static void beMember(String addresses, String topic, String name) {
-    var consumer = new KafkaConsumer<>(Map.<String, Object>of("bootstrap.servers", addresses, "group.id", name),
-        new StringDeserializer(), new StringDeserializer());
+    var consumer = consumer(addresses, name);
     consumer.subscribe(List.of(topic));
     while (true) {
       for (var record : consumer.poll(Duration.ofSeconds(1))) System.out.println(name + " " + record.value());
@@ -35,6 +43,9 @@ class WatchedClients {
   }
 
   public static void main(String[] arguments) {
+    // The first clients load the library's classes, which takes seconds and is no pause.
+    producer(arguments[0], "first").close(Duration.ZERO);
+    consumer(arguments[0], "first").close();
     System.out.println("begin");
     for (String client : List.of(arguments).subList(3, arguments.length)) {
       String role = client.split(":")[0], name = client.split(":")[1];

@@ -31,7 +31,7 @@ def is_retriable(error: grpc.RpcError) -> bool:
             detail = common_pb2.ErrorDetail()
             common_pb2.RpcStatus.FromString(value).details[0].Unpack(detail)
             return detail.retriable
-    return error.code() in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
+    return error.code() in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED)
 
 
 class Nodes:
