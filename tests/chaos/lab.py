@@ -150,6 +150,7 @@ class Lab:
         self.names = workloads
         self.workloads = []
         self.helpers = []  # processes that a fault may have left behind
+        self.is_closed = False
         self.pauses = []   # of the clients that were watched during lasting faults
         self.losing_data = threading.Lock()  # at most one node at a time has lost what was synced
         self.corrupted = None  # this node's damage may not all be found yet
@@ -264,6 +265,8 @@ class Lab:
     # ---- nodes ----
 
     def start(self, number, wait=True):
+        if self.is_closed:  # by a signal, while a fault's thread goes on
+            raise LabError("the lab is closed")
         node = self.nodes[number]
         settings = [f"cluster.join={'false' if number in node.founders else 'true'}", "storage.checkpoint_bytes=1048576",
                     "allow_anonymous=true", *self.settings]
@@ -418,6 +421,7 @@ class Lab:
                 self.start(number, wait=False)
 
     def close(self):
+        self.is_closed = True
         for workload in self.workloads:
             workload.close()
         for node in self.nodes.values():
