@@ -9,8 +9,10 @@ Exit: 0 no client was stuck, 1 one was or the lab failed, 2 wrong arguments.
 import argparse
 import pathlib
 import random
+import signal
 import sys
 
+from tests.chaos.chaos import ENDING_SIGNALS, end
 from tests.chaos.lab import Lab, LabError
 from tests.chaos.lasting import faults, judge
 from tests.chaos.lasting.libraries import LIBRARIES
@@ -45,4 +47,6 @@ def main() -> int:
 
 
 if __name__ == "__main__":
+    for number in ENDING_SIGNALS:
+        signal.signal(number, end)
     sys.exit(main())

@@ -117,7 +117,8 @@ class Watch:
     def _spawn(self, command: Command, clients: Sequence[Client]) -> None:
         first = clients[0]
         with open(self.folder / f"{first.library}-{'new' if first.is_new else 'running'}.errors", "ab") as errors:
-            process = subprocess.Popen([*ENDS_WITH_US, *self._among_clients, *command], text=True,
+            # With `nice`, so that many programs that start at once do not starve the two sound nodes.
+            process = subprocess.Popen([*ENDS_WITH_US, "nice", *self._among_clients, *command], text=True,
                                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors)
         self._processes.append(process)
         self.lab.helpers.append(process)
