@@ -70,7 +70,8 @@ LIBRARIES = {library.name: library for library in (
     Library("librdkafka", KAFKA_PORT, 60, 4 * ("producer", "idempotent-producer", "member"),
             python_program("librdkafka_clients")),
     Library("Java", KAFKA_PORT, 30, 4 * ("producer", "member"), java_program),
-    Library("franz-go", KAFKA_PORT, 20, 4 * ("producer", "member"), franz_go_program),
+    # A request times out after 20 s, but a member retries at the same coordinator for its whole session.
+    Library("franz-go", KAFKA_PORT, 45, 4 * ("producer", "member"), franz_go_program),
 )}
 USUAL_LIBRARIES = ("C++", "Python", "jangada", "generated", "librdkafka")  # they need neither Maven nor Go
 # It writes the records that the others read. It gets only the sound nodes' addresses.
