@@ -14,6 +14,7 @@
 #include "storage/record_batch/record_batch.h"
 #include "tests/sim/client_network.h"
 #include "tests/sim/follower_reads.h"
+#include "tests/sim/progress_counter.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/reached.h"
 #include "tests/sim/recorder.h"
@@ -86,6 +87,7 @@ class PartitionProducer {
   bool IsIdle() const { return batches_.empty(); }
   /// For a person who wonders why it is not served.
   std::string Describe() const;
+  ProgressCounter Progress() const;
   uint64_t acknowledged() const { return acknowledged_; }
 
  private:

@@ -32,6 +32,7 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
     // One node lags in its passes, so that the replicas differ for long.
     if (i == 2 && swarm.seed % 2 == 0) options.cleaner.max_bytes_per_second = 24 << 10;
     options.config.node.id = i;
+    options.config.node.rack = swarm.RackOf(NodeId(i));
     // In some worlds the nodes differ in their numbers of shards.
     if (swarm.shards == 3 && swarm.seed % 4 < 2) options.shards = 2 + (i % 3);
     options.config.shards = options.shards;

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "server/controller/controller_members.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/durations.h"
 
@@ -149,7 +150,7 @@ std::string DiskReplacement::WhyNotWhole() const {
   const raft::RaftStatus status = cluster_.node(*leader).FindReplica(kControllerGroup)->status();
   const raft::Membership& members = status.membership.membership;
   // An even voter adds nothing, so it may be left to learn.
-  const size_t wanted = (cluster_.ids().size() - 1) | 1;
+  const size_t wanted = std::min((cluster_.ids().size() - 1) | 1, server::kMaxControllerVoters);
   if (members.IsJoint() || !members.Contains(*node_) || members.voters.size() < wanted) {
     return "is not a member of group 0" + cluster_.Describe(kControllerGroup);
   }

@@ -83,7 +83,8 @@ void GroupWatch::OnCommand(const groups::Command& command) {
     return OnCommand(both->set);
   }
   if (const auto* set = std::get_if<groups::SetGroup>(&command)) {
-    if (set->group == kPipelineGroup) return;  // TransactionWatch judges its offsets
+    if (set->group == kPipelineGroup) return;          // TransactionWatch judges its offsets
+    if (set->group.starts_with(kProbePrefix)) return;  // probes record no history
     if (!set->record.members.empty()) reached_.Count(Rare::kGroupRebalanced);
     Group& group = groups_[set->group];
     const bool was_classic = std::exchange(group.is_classic, true);
@@ -102,7 +103,7 @@ void GroupWatch::OnCommand(const groups::Command& command) {
     return Add(event);
   }
   const auto* commit = std::get_if<groups::CommitCommand>(&command);
-  if (commit == nullptr) return;
+  if (commit == nullptr || commit->group.starts_with(kProbePrefix)) return;
   GroupEvent event;
   event.kind = Kind::kLogged;
   event.group = commit->group;

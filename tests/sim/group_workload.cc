@@ -1,5 +1,6 @@
 #include "tests/sim/group_workload.h"
 
+#include <algorithm>
 #include <map>
 
 #include "base/log.h"
@@ -60,6 +61,24 @@ std::string GroupWorkload::WhyNotSettled() const {
     }
   }
   return "";
+}
+
+void GroupWorkload::AddProgressCounters(std::vector<ProgressCounter>* counters) const {
+  const std::vector<server::TopicPartition> partitions = PartitionsOf(context_.swarm.topics);
+  const auto needs = [partitions](const server::TopicPartition& where) {
+    return where.topic == server::kGroupsTopic || std::ranges::count(partitions, where) > 0;
+  };
+  for (int i = 0; i < context_.swarm.groups; ++i) {
+    const std::string group = "group-" + std::to_string(i);
+    const auto committed = [this, partitions, group] {
+      int64_t sum = 0;
+      for (const server::TopicPartition& where : partitions) {
+        sum += watch_.Committed(group, context_.recorder.KeyOf(where));
+      }
+      return sum;
+    };
+    counters->push_back({"the consumer group " + group, needs, committed});
+  }
 }
 
 void GroupWorkload::LogMembers() const {

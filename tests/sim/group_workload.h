@@ -10,6 +10,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/group_member.h"
 #include "tests/sim/group_watch.h"
+#include "tests/sim/progress_counter.h"
 
 namespace jangada::sim {
 
@@ -25,6 +26,8 @@ class GroupWorkload {
   /// Every member that lives knows its part, each partition has its reader, and all there is was
   /// read and committed. Empty: it is so.
   std::string WhyNotSettled() const;
+  /// For the judge of an outage.
+  void AddProgressCounters(std::vector<ProgressCounter>* counters) const;
   void LogMembers() const;
   void Finish();
 

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/kafka/access/connection.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/protocol/frames.h"
 #include "tests/sim/client_network.h"
@@ -46,37 +47,88 @@ Result<typename Request::Response> DecodeFrame(const Bytes& frame, int16_t versi
   return response;
 }
 
+template <class Response>
+struct KafkaAnswer {
+  Response response;
+  bool closes = false;  // the node closes the connection after it
+};
+
+/// A connection that carries several requests, as the node sees it.
+class KafkaConnection {
+ public:
+  /// The first request opens it, and so does the first after a restart of the node.
+  std::shared_ptr<server::kafka::Connection> At(SimNode& node) {
+    if (std::exchange(life_, node.life()) != node.life()) {
+      connection_ = std::make_shared<server::kafka::Connection>(
+          node.kafka().shared(), std::make_shared<server::kafka::ListenerPolicy>(), "", nullptr);
+    }
+    return connection_;
+  }
+
+ private:
+  uint64_t life_ = 0;  // of the process that has it
+  std::shared_ptr<server::kafka::Connection> connection_;
+};
+
+struct KafkaExchange {
+  NodeId to;
+  int64_t timeout_us = 0;
+  std::string client_id;
+  int16_t version = 0;
+  bool outlives_caller = true;                            // see ClientNetwork::AskNode
+  std::shared_ptr<KafkaConnection> connection = nullptr;  // null: one for this request alone
+};
+
 /// `done`: once. Errors are the client network's: kUnavailable, kTimeout; kDataCorrupt where one of
-/// both sides doesn't understand the other. `outlives_caller`: see ClientNetwork::AskNode.
+/// both sides doesn't understand the other.
 template <class Request>
-void AskKafka(ClientNetwork& client_network, NodeId to, int64_t timeout_us,
-              const std::string& client_id, int16_t version, const Request& request,
-              std::function<void(Result<typename Request::Response>)> done,
-              bool outlives_caller = true) {
+void ExchangeKafkaFrames(
+    ClientNetwork& client_network, const KafkaExchange& exchange, const Request& request,
+    std::function<void(Result<KafkaAnswer<typename Request::Response>>)> done) {
+  using Frame = KafkaAnswer<Bytes>;
   // When nobody waits any more the connection is closed.
   auto gone = std::make_shared<CancellationToken>();
-  client_network.AskNode<Bytes>(
-      to, timeout_us,
-      [frame = EncodeFrame(request, version, client_id), gone](SimNode& node,
-                                                               Callback<Result<Bytes>> reply) {
+  client_network.AskNode<Frame>(
+      exchange.to, exchange.timeout_us,
+      [frame = EncodeFrame(request, exchange.version, exchange.client_id), gone,
+       connection = exchange.connection](SimNode& node, Callback<Result<Frame>> reply) {
         node.kafka().Dispatch(
-            frame, gone, [reply = std::move(reply)](server::kafka::Reply answer) mutable {
-              if (answer.close) {
+            frame, gone,
+            [reply = std::move(reply)](server::kafka::Reply answer) mutable {
+              if (answer.close && answer.frame.empty()) {
                 const bool dropped = *answer.close == "a request was not answered";
                 return reply(
                     Error{dropped ? ErrorCode::kTimeout : ErrorCode::kDataCorrupt, *answer.close});
               }
               std::string bytes;
               for (const Bytes& piece : answer.frame) bytes += piece.view();
-              reply(Bytes(std::move(bytes)));
-            });
+              reply(Frame{Bytes(std::move(bytes)), answer.close.has_value()});
+            },
+            connection == nullptr ? nullptr : connection->At(node));
       },
-      [gone, version, done = std::move(done)](const Result<Bytes>& frame) {
+      [gone, version = exchange.version, done = std::move(done)](const Result<Frame>& frame) {
         gone->Cancel();
         if (!frame.ok()) return done(frame.error());
-        done(DecodeFrame<Request>(*frame, version));
+        auto response = DecodeFrame<Request>(frame->response, version);
+        if (!response.ok()) return done(response.error());
+        done(KafkaAnswer<typename Request::Response>{std::move(*response), frame->closes});
       },
-      outlives_caller);
+      exchange.outlives_caller);
+}
+
+/// The same for a client that chooses a node anew after each error, and so need not know of closed
+/// connections.
+template <class Request>
+void AskKafka(ClientNetwork& client_network, NodeId to, int64_t timeout_us,
+              const std::string& client_id, int16_t version, const Request& request,
+              std::function<void(Result<typename Request::Response>)> done,
+              bool outlives_caller = true) {
+  ExchangeKafkaFrames<Request>(
+      client_network, {to, timeout_us, client_id, version, outlives_caller}, request,
+      [done = std::move(done)](Result<KafkaAnswer<typename Request::Response>> answer) {
+        if (!answer.ok()) return done(answer.error());
+        done(std::move(answer->response));
+      });
 }
 
 }  // namespace jangada::sim

@@ -35,6 +35,8 @@ class Nemesis {
   void Start(const std::set<int>& without);
   /// No more faults; what is broken is mended, and all nodes run but those in `dead`.
   void HealAllBut(const std::set<NodeId>& dead);
+  /// The node is not started again before the next HealAllBut.
+  void KeepDown(NodeId node) { dead_.insert(node); }
   bool IsOver() const { return over_; }
   /// Of repairs that go on after all is over: what is not done yet; empty: nothing is left.
   std::string Unfinished() const {

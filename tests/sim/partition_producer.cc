@@ -58,6 +58,12 @@ PartitionProducer::PartitionProducer(ClientContext& context, Options options)
   for (int i = 0; i < window; ++i) processes_.push_back(context.recorder.NewProcess());
 }
 
+ProgressCounter PartitionProducer::Progress() const {
+  return {"a producer of " + options_.where.topic + "/" + std::to_string(options_.where.partition),
+          [this](const server::TopicPartition& where) { return where == options_.where; },
+          [this] { return static_cast<int64_t>(acknowledged_); }};
+}
+
 void PartitionProducer::Think() {
   const auto most = static_cast<uint64_t>(2 * context_.swarm.think_us);
   context_.world.After(static_cast<int64_t>(random_.Below(most)), [this] {

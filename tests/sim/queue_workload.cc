@@ -44,6 +44,16 @@ void QueueWorkload::Settle() {
   for (const auto& worker : workers_) worker->Calm();
 }
 
+void QueueWorkload::AddProgressCounters(std::vector<ProgressCounter>* counters) const {
+  if (!plan_.IsOn()) return;
+  const auto needs = [this](const server::TopicPartition& where) {
+    return where.topic == plan_.jobs().name || where.topic == plan_.letters().name ||
+           where.topic == server::kGroupsTopic;
+  };
+  counters->push_back(
+      {"the queue", needs, [this] { return static_cast<int64_t>(watch_.acceptances()); }});
+}
+
 void QueueWorkload::Finish() {
   feeder_.Finish();
   remade_.Finish();

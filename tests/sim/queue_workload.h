@@ -10,6 +10,7 @@
 
 #include "tests/sim/job_feeder.h"
 #include "tests/sim/job_worker.h"
+#include "tests/sim/progress_counter.h"
 #include "tests/sim/remade_jobs.h"
 
 namespace jangada::sim {
@@ -24,6 +25,8 @@ class QueueWorkload {
   void Settle();
   /// Whether a job was accepted since then.
   bool IsServed() const { return !plan_.IsOn() || watch_.acceptances() > accepted_when_settled_; }
+  /// For the judge of an outage.
+  void AddProgressCounters(std::vector<ProgressCounter>* counters) const;
   void Finish();
   /// Reads the jobs, waits until all that are due are finished, reads the dead letters, and judges.
   void BeginEnd();

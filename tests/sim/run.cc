@@ -22,9 +22,11 @@
 #include "tests/sim/metadata_client.h"
 #include "tests/sim/mirror_workload.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/outage.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/recorder.h"
 #include "tests/sim/rot.h"
+#include "tests/sim/run_until.h"
 #include "tests/sim/transaction_workload.h"
 
 namespace jangada::sim {
@@ -37,7 +39,6 @@ constexpr int64_t kConvergeUs = 60 * kSecond;
 constexpr int64_t kNoticeUs = 5 * kSecond;
 constexpr int64_t kReadUs = 120 * kSecond;
 constexpr int64_t kRetryUs = 200'000;
-constexpr uint64_t kAllEvents = std::numeric_limits<uint64_t>::max();
 /// Of clients and faults together: a world that is as busy as that has seen enough, and what it
 /// costs to compare states grows with them.
 constexpr uint64_t kSafetyEvents = 300'000;
@@ -74,7 +75,8 @@ class SimRun final : public Judge {
         compaction_(clients_, cluster_),
         queues_(clients_, cluster_),
         mirror_(clients_, cluster_),
-        backup_(clients_, cluster_, nemesis_, transactions_.checker()) {
+        backup_(clients_, cluster_, nemesis_, transactions_.checker()),
+        outage_(clients_, cluster_, nemesis_) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
         [this](const server::groups::Command& command) { group_watch_.OnCommand(command); });
@@ -82,7 +84,7 @@ class SimRun final : public Judge {
 
   Outcome Run() {
     log::Warn("==== {}", swarm_.Describe());
-    SetUp() && Safety() && Liveness() && End();
+    SetUp() && Safety() && RunOutage() && Liveness() && End();
     outcome_.hash = world_.hash();
     outcome_.events = world_.events();
     outcome_.committed = cluster_.checker().total_committed();
@@ -107,13 +109,14 @@ class SimRun final : public Judge {
  private:
   bool SetUp();
   bool Safety();
+  bool RunOutage();
   bool Liveness();
   bool End();
 
-  /// Or until so many events were.
-  bool RunFor(int64_t us, uint64_t events = kAllEvents);
-  /// False: it did not come to be in time, or the run has failed.
-  bool RunUntil(int64_t limit_us, const std::function<bool()>& condition);
+  bool RunFor(int64_t us) { return RunWorldFor(world_, us); }
+  bool RunUntil(int64_t limit_us, const std::function<bool()>& condition) {
+    return RunWorldUntil(world_, limit_us, condition);
+  }
   bool Elect();
   bool Converge(const char* when);
   bool SettleGroups();
@@ -146,6 +149,7 @@ class SimRun final : public Judge {
   QueueWorkload queues_;
   MirrorWorkload mirror_;
   BucketWorkload backup_;
+  Outage outage_;
   const std::vector<TopicPlan> topics_ = swarm_.AllTopics();
   size_t topics_made_ = 0;
   std::vector<std::unique_ptr<PartitionProducer>> producers_;
@@ -153,24 +157,6 @@ class SimRun final : public Judge {
   std::vector<std::unique_ptr<MetadataClient>> metadata_clients_;
   std::optional<LeaderProber> prober_;
 };
-
-bool SimRun::RunFor(int64_t us, uint64_t events) {
-  const int64_t end_us = world_.now_us() + us;
-  const uint64_t last = world_.events() + std::min(events, kAllEvents - world_.events());
-  while (world_.events() < last && world_.Step(end_us)) {
-  }
-  return !world_.stopped();
-}
-
-bool SimRun::RunUntil(int64_t limit_us, const std::function<bool()>& condition) {
-  constexpr int64_t kLookEveryUs = 50'000;
-  const int64_t end_us = world_.now_us() + limit_us;
-  while (world_.now_us() < end_us) {
-    if (!RunFor(kLookEveryUs)) return false;
-    if (condition()) return true;
-  }
-  return false;
-}
 
 // ---- the phases ----
 
@@ -247,7 +233,21 @@ bool SimRun::Safety() {
   prober_.emplace(clients_, cluster_, partitions);
   prober_->Start();
   nemesis_.Start(options_.without);
-  return RunFor(swarm_.safety_us, kSafetyEvents);
+  return RunWorldFor(world_, swarm_.safety_us, kSafetyEvents);
+}
+
+bool SimRun::RunOutage() {
+  if (!swarm_.outage.is_on) return true;
+  prober_->Finish();  // its calls would pile up at a frozen leader
+  groups_.Settle();
+  transactions_.Settle();
+  queues_.Settle();
+  std::vector<ProgressCounter> counters;
+  for (const auto& producer : producers_) counters.push_back(producer->Progress());
+  groups_.AddProgressCounters(&counters);
+  transactions_.AddProgressCounters(&counters);
+  queues_.AddProgressCounters(&counters);
+  return outage_.Run(std::move(counters));
 }
 
 /// Once the last disk moves again, and dead connections can be known to be dead, ten election

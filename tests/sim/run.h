@@ -1,7 +1,7 @@
 // SimRun: one seed, from the bootstrap of its cluster to the verdict. Phases: the cluster is
-// bootstrapped and topics are made; safety (anything may fail, clients work); liveness (what is
-// broken is mended, a random minority stays dead: the rest must serve and agree); the end
-// (everything is read once more, and judged). One thread.
+// bootstrapped and topics are made; safety (anything may fail, clients work); in some worlds an
+// outage (outage.h); liveness (what is broken is mended, a random minority stays dead: the rest
+// must serve and agree); the end (everything is read once more, and judged). One thread.
 #pragma once
 
 #include <array>

@@ -7,6 +7,7 @@
 #include "tests/sim/bucket/bucket_plan.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/durations.h"
+#include "tests/sim/outage_plan.h"
 
 namespace jangada::sim {
 namespace {
@@ -478,6 +479,7 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   if (swarm.theme == Theme::kScenes) AddScenes(Random(later.Next()), &swarm);
   ChooseBucket(Random(seed * 0x9e3779b97f4a7c15 + 0x6275636b6574), faults, &swarm);
   ChooseMirror(Random(seed * 0x9e3779b97f4a7c15 + 0x6d6972726f72), &swarm);
+  if (faults) ChooseOutage(Random(seed * 0x9e3779b97f4a7c15 + 0x6c617374696e67), &swarm);
   return swarm;
 }
 

@@ -85,6 +85,8 @@ inline constexpr const char* kBucketWorlds = "bucket";
 inline constexpr const char* kMirrorWorlds = "mirror";
 inline constexpr const char* kChainWorlds = "chain";
 inline constexpr const char* kConsumerProtocolWorlds = "consumer-protocol";
+inline constexpr const char* kOutageWorlds = "outage";
+inline constexpr const char* kRackWorlds = "racks";
 
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
 inline constexpr std::array<const char*, kFaultKinds> kFaultNames = {
@@ -123,6 +125,9 @@ inline constexpr const char* kMirrorTopic = "copy";
 inline constexpr const char* kRaceTopic = "race";
 /// Of the programs that commit its offsets in their transactions.
 inline constexpr const char* kPipelineGroup = "pipeline";
+/// Of KafkaProbe: its topic, and how the names of its groups and transactions begin.
+inline constexpr const char* kProbeTopic = "probes";
+inline constexpr const char* kProbePrefix = "probe-";
 
 /// The clients with transactions. They have topics of their own, so that all others can be held to
 /// logs without holes.
@@ -201,6 +206,13 @@ struct BucketPlan {
   bool IsInChain(const std::string& topic) const;
 };
 
+/// After the passing faults, a minority of the nodes fails for good: outage.h.
+struct OutagePlan {
+  bool is_on = false;
+  int racks = 0;                  // 0: the nodes name no rack
+  int64_t client_timeout_us = 0;  // of a KafkaProbe's requests
+};
+
 /// What the members of groups speak. Where it is mixed, each of their processes chooses.
 enum class GroupProtocols : uint8_t { kClassic, kConsumer, kMixed };
 
@@ -255,11 +267,12 @@ struct Swarm {
   QueuePlan queues;
   BucketPlan bucket;
   bool mirrors = false;
+  OutagePlan outage;
 
   bool HasTrueClocks() const { return compaction.IsOn() || queues.IsOn() || bucket.is_on; }
   /// Whether its clients need more than the feature level at which a cluster may be left.
   bool NeedsNewestLevel() const {
-    return transactions.IsOn() || HasTrueClocks() || mirrors ||
+    return transactions.IsOn() || HasTrueClocks() || mirrors || outage.is_on ||
            group_protocols != GroupProtocols::kClassic;
   }
   bool HasTransactions() const {
@@ -273,6 +286,8 @@ struct Swarm {
   std::vector<TopicPlan> AllTopics() const;
   /// All that ever belong to the cluster: their ids are 1 to this.
   int machines() const { return nodes + replaced; }
+  /// Nodes with adjacent ids share a rack. Empty: the world has no racks.
+  std::string RackOf(NodeId node) const;
   std::string Describe() const;
 };
 

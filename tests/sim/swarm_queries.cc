@@ -35,6 +35,11 @@ std::vector<TopicPlan> Swarm::AllTopics() const {
                      .configs = {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}});
     }
   }
+  if (outage.is_on) {
+    all.push_back({.name = kProbeTopic,
+                   .partitions = 3,
+                   .configs = {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}});
+  }
   if (theme == Theme::kScenes) all.push_back({.name = kIdleTopic, .configs = {}});
   return all;
 }
@@ -45,9 +50,16 @@ bool Swarm::HasTheme(const std::string& name) const {
   if (name == kQueueWorlds) return queues.IsOn();
   if (name == kBucketWorlds) return bucket.is_on;
   if (name == kMirrorWorlds) return mirrors;
+  if (name == kOutageWorlds) return outage.is_on;
+  if (name == kRackWorlds) return outage.racks > 0;
   if (name == kChainWorlds) return !bucket.chain.empty();
   if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
   return name == kThemeNames[static_cast<size_t>(theme)];
+}
+
+std::string Swarm::RackOf(NodeId node) const {
+  if (outage.racks == 0) return "";
+  return "rack-" + std::to_string((node.value() - 1) * outage.racks / nodes);
 }
 
 std::string Swarm::Describe() const {
@@ -99,6 +111,10 @@ std::string Swarm::Describe() const {
            " deliveries" + (queues.grows ? ", grows" : "") + (queues.trims ? ", trims" : "") +
            (queues.redrives ? ", redrives" : "") + (queues.remakes ? ", remakes a topic" : "") +
            "\n";
+  }
+  if (outage.is_on) {
+    out += "  outage: " + std::to_string(outage.racks) + " racks, its clients time out after " +
+           std::to_string(outage.client_timeout_us / 1000) + " ms\n";
   }
   if (bucket.is_on) out += DescribeBucket(*this);
   return out;

@@ -151,6 +151,7 @@ void TransactionWorkload::AskIfReplaced(SimNode& node, GroupId group) {
 }
 
 void TransactionWorkload::Settle() {
+  committed_when_settled_.clear();
   for (const auto& program : programs_) {
     program->Settle();
     committed_when_settled_.push_back(program->committed());
@@ -163,6 +164,19 @@ std::string TransactionWorkload::WhoIsNotServed() const {
     if (programs_[i]->committed() == committed_when_settled_[i]) return programs_[i]->Describe();
   }
   return "";
+}
+
+void TransactionWorkload::AddProgressCounters(std::vector<ProgressCounter>* counters) const {
+  // A transaction from before the outage may still owe a marker to a topic of the nemesis.
+  const auto needs = [this](const server::TopicPartition& where) {
+    return plan_.Has(where.topic) || where.topic.starts_with(kChurnPrefix) ||
+           where.topic == server::kTransactionsTopic ||
+           (where.topic == server::kGroupsTopic && plan_.processors > 0);
+  };
+  for (size_t i = 0; i < programs_.size(); ++i) {
+    counters->push_back({"the transactions of program-" + std::to_string(i), needs,
+                         [this, i] { return static_cast<int64_t>(programs_[i]->committed()); }});
+  }
 }
 
 void TransactionWorkload::Finish() {

@@ -11,6 +11,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/committed_reader.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/progress_counter.h"
 #include "tests/sim/transaction_bystanders.h"
 #include "tests/sim/transactional_program.h"
 
@@ -27,6 +28,8 @@ class TransactionWorkload {
   void Settle();
   /// A program that has committed nothing since then; empty: there is none.
   std::string WhoIsNotServed() const;
+  /// For the judge of an outage.
+  void AddProgressCounters(std::vector<ProgressCounter>* counters) const;
   /// The programs are killed, and leave their transactions to the time-outs.
   void Finish();
   /// A log in which a transaction is open, or has not ended everywhere; empty: there is none.
