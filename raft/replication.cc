@@ -172,6 +172,9 @@ void Raft::SendDueHeartbeats() {
 
 void Raft::SendHeartbeat(NodeId node, PeerState& peer, uint64_t read_id) {
   peer.commit_told = std::min(peer.progress.match(), log_.commit());
+  // The voters may have confirmed a read before a learner could answer, and its promotion waits for
+  // that.
+  if (read_id == 0 && !membership().IsVoter(node)) read_id = last_read_id_;
   Send(node,
        Heartbeat{.commit = peer.commit_told, .read_id = read_id, .repaired = TellIfRepaired(peer)});
 }
