@@ -29,7 +29,8 @@ from .v1 import common_pb2, log_pb2
 TICK_SECONDS = 0.1
 IDLE_SECONDS = 5.0
 WARN_SECONDS = 5.0  # a failure is logged if the program has not looked at it for so long
-CUT_OFF_SECONDS = 1.0  # a node that says it is cut off is left, unless it has taken records of other partitions so lately
+# A node that says that it is cut off is left, unless it has taken records of other partitions within this time.
+CUT_OFF_SECONDS = 1.0
 PIPELINE_BYTES = 8 << 20  # half of what a node reads of a stream; the rest is for each partition's first batch
 TRY_SHARE = 0.8  # of an attempt's time, so that the node's answer comes before the node counts as hanging
 

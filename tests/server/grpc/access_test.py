@@ -290,8 +290,8 @@ class OneNodeTest(AccessCase):
         who, client = self.user("patient", "read:open")
         offset = self.admin.call("Log/Produce", topic="open", records=RECORDS).base_offset + 1
         poll = client.open("Log/Fetch").send(topic="open", offset=offset, min_bytes=1, max_wait_ms=50_000).half_close()
-        kcat = subprocess.Popen(["kcat", "-b", self.cluster.address(1, "kafka"), *who.kcat_options(), "-C", "-t", "open",
-                                 "-o", str(offset), "-c", "1", "-X", "fetch.wait.max.ms=50000"],
+        kcat = subprocess.Popen(["kcat", "-b", self.cluster.address(1, "kafka"), *who.kcat_options(), "-C",
+                                 "-t", "open", "-o", str(offset), "-c", "1", "-X", "fetch.wait.max.ms=50000"],
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.addCleanup(kcat.kill)
         wait_until(lambda: self.cluster.metric("jangada_waiting_fetches") == 2, 40, "both fetches to wait")
