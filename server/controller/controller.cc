@@ -289,9 +289,16 @@ void Controller::DeleteTopic(std::string name, Callback<Status> done) {
 
 void Controller::CreatePartitions(NewPartitions request, Callback<Status> done) {
   impl_->Post([request = std::move(request), done = std::move(done)](Impl& self) mutable {
-    auto shows = [&self, topic = request.topic, total = static_cast<size_t>(request.total)] {
+    // An older partition may lack its leader for as long as a node is down.
+    const auto before = self.metadata->FindTopic(request.topic);
+    const int32_t older = before ? static_cast<int32_t>(before->partitions.size()) : 0;
+    auto shows = [&self, topic = request.topic, total = request.total, older] {
       const auto info = self.metadata->FindTopic(topic);
-      return !info || (info->partitions.size() >= total && self.HasLeaders(*info));
+      const auto is_ready = [&](const PartitionInfo& one) {
+        return one.partition < older || self.context.host.HasReadyLeader(one.group);
+      };
+      return !info || (std::ssize(info->partitions) >= total &&
+                       std::all_of(info->partitions.rbegin(), info->partitions.rend(), is_ready));
     };
     self.SubmitAndShow(
         request::CreatePartitions{

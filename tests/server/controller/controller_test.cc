@@ -214,6 +214,7 @@ TEST_F(ControllerTest, NewPartitionsGetThreeReplicasWhileOneNodeOfThreeIsDown) {
   node(3).TakeDown();
   RunForSeconds(5);
   ASSERT_TRUE(CreateTopic(1, Topic("t", 1, 3)).ok());
+  ready_.erase(node(1).metadata->FindTopic("t")->partitions[0].group);  // no reason to wait
   ASSERT_TRUE(Wait([&](auto done) {
                 node(2).controller->CreatePartitions({"t", 4, {}}, std::move(done));
               }).ok());
