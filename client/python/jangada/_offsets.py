@@ -52,8 +52,10 @@ def _ask(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolat
                 raise
             return None
         named = [(TopicPartition(one.topic, one.partition), one) for one in listed]
-        return Answers({where: one for where, one in named if not one.HasField("error")},
-                       {where: from_detail(one.error) for where, one in named if one.HasField("error")})
+        failed = {where: from_detail(one.error) for where, one in named if one.HasField("error")}
+        if any(error.reason == "CUT_OFF" for error in failed.values()):
+            nodes.leave(node)  # the call itself has succeeded, so the next one would come here again
+        return Answers({where: one for where, one in named if where not in failed}, failed)
 
     return nodes.call(attempt) if places else Answers({}, {})
 

@@ -163,7 +163,7 @@ class Reading:
                 raise error
             needs_longer = not was_broken and self._last_progress < began and self._has_backlog()
             self._stretch = min(2 * self._stretch, MAX_STRETCH) if needs_longer else 1
-            if self._ends is not None or error.code != "TIMEOUT":
+            if self._ends is not None or error.code != "TIMEOUT" or error.reason == "CUT_OFF":
                 self._nodes.pass_over(node)
 
     def _has_backlog(self) -> bool:

@@ -16,6 +16,7 @@ from tests.chaos.network import CLIENTS, Network
 
 NEW_CLIENTS_SECONDS = 8  # after the fault's start: by then the node knows whether it is cut off
 LEAST_SECONDS = 20  # a client may work for a while, and stop only when the node notices its fault
+CUT_OFF_SECONDS = 60  # the node still answers, so clients come back to it when they renew their streams and metadata
 MOST_SECONDS = 300
 
 Fault = Callable[[Lab, int], contextlib.AbstractContextManager[None]]
@@ -106,11 +107,11 @@ KINDS: dict[str, Fault] = {
 }
 
 
-def await_decided(clients: Sequence[judge.Client], began: float) -> float:
+def await_decided(clients: Sequence[judge.Client], began: float, least_seconds: float) -> float:
     """Returns the time at which every client works or is stuck."""
     while True:
         now = time.monotonic()
-        if now > began + LEAST_SECONDS and all(client.is_decided(began, now) for client in clients):
+        if now > began + least_seconds and all(client.is_decided(began, now) for client in clients):
             return now
         if now > began + MOST_SECONDS:
             raise LabError(f"in {MOST_SECONDS} s, the clients never worked all at the same time")
@@ -122,6 +123,7 @@ def strike(word: str, lab: Lab, chance: random.Random, names: Sequence[str] = li
     lab.wait_whole()
     lab.find_all_damage()  # the two other nodes must have every record
     number = chance.choice(sorted(lab.nodes))
+    least_seconds = CUT_OFF_SECONDS if word == "lasting-cut-off" else LEAST_SECONDS
     watch = Watch(lab, f"{word}-{chance.getrandbits(24):06x}", number)
     try:
         watch.prepare()
@@ -131,7 +133,7 @@ def strike(word: str, lab: Lab, chance: random.Random, names: Sequence[str] = li
             began = time.monotonic()
             time.sleep(NEW_CLIENTS_SECONDS)
             watch.start(names, is_new=True)
-            ended = await_decided(watch.clients, began)
+            ended = await_decided(watch.clients, began, least_seconds)
             pauses = [judge.pause_of(word, client, began, ended) for client in watch.clients]
             watch.stop()
     finally:
