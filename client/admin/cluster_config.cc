@@ -7,7 +7,7 @@ namespace jangada::client {
 
 Result<std::vector<ClusterOption>> ClusterConfigCalls::List() const {
   TRY_ASSIGN(const auto response,
-             Ask<v1::ListClusterConfigResponse>(client.core(), CallKind::kQuick, timeout_ms,
+             Ask<v1::ListClusterConfigResponse>(client.core(), CallKind::kList, timeout_ms,
                                                 v1::ListClusterConfigRequest()));
   std::vector<ClusterOption> options;
   for (const auto& option : response.options()) {

@@ -6,7 +6,7 @@
 namespace jangada::client {
 
 Result<GroupListView> Client::ListGroups(int64_t timeout_ms) {
-  TRY_ASSIGN(const auto response, Ask<v1::ListGroupsResponse>(*core_, CallKind::kSlow, timeout_ms,
+  TRY_ASSIGN(const auto response, Ask<v1::ListGroupsResponse>(*core_, CallKind::kList, timeout_ms,
                                                               v1::ListGroupsRequest()));
   return ToView(response);
 }

@@ -6,7 +6,7 @@
 namespace jangada::client {
 
 Result<std::vector<QuotaView>> QuotaCalls::List() const {
-  TRY_ASSIGN(const auto response, Ask<v1::ListQuotasResponse>(client.core(), CallKind::kQuick,
+  TRY_ASSIGN(const auto response, Ask<v1::ListQuotasResponse>(client.core(), CallKind::kList,
                                                               timeout_ms, v1::ListQuotasRequest()));
   std::vector<QuotaView> quotas;
   for (const v1::Quota& from : response.quotas()) {

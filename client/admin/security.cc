@@ -68,7 +68,7 @@ Request PasswordRequest(const std::string& name, const NewPassword& password) {
 }  // namespace
 
 Result<std::vector<UserView>> SecurityCalls::ListUsers() const {
-  TRY_ASSIGN(const auto response, Ask<v1::ListUsersResponse>(client.core(), CallKind::kQuick,
+  TRY_ASSIGN(const auto response, Ask<v1::ListUsersResponse>(client.core(), CallKind::kList,
                                                              timeout_ms, v1::ListUsersRequest()));
   std::vector<UserView> users;
   for (const auto& user : response.users()) {
@@ -103,7 +103,7 @@ Result<AclListView> SecurityCalls::ListAcls(const std::vector<AclView>& filters)
   v1::ListAclsRequest request;
   WriteAcls(filters, request.mutable_filters());
   TRY_ASSIGN(const auto response,
-             Ask<v1::ListAclsResponse>(client.core(), CallKind::kQuick, timeout_ms, request));
+             Ask<v1::ListAclsResponse>(client.core(), CallKind::kList, timeout_ms, request));
   return AclListView{ReadAcls(response.acls()),
                      response.enforced(),
                      {response.warnings().begin(), response.warnings().end()}};

@@ -106,7 +106,7 @@ Status Client::DeleteTopic(std::string name, int64_t timeout_ms) {
 }
 
 Result<std::vector<TopicEntry>> Client::ListTopics(int64_t timeout_ms) {
-  TRY_ASSIGN(const auto response, Ask<v1::ListTopicsResponse>(*core_, CallKind::kQuick, timeout_ms,
+  TRY_ASSIGN(const auto response, Ask<v1::ListTopicsResponse>(*core_, CallKind::kList, timeout_ms,
                                                               v1::ListTopicsRequest()));
   std::vector<TopicEntry> topics;
   for (const auto& one : response.topics()) {

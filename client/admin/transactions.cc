@@ -49,7 +49,7 @@ Result<TransactionListView> Client::ListTransactions(TransactionFilter filter, i
   request.set_include_ended(filter.include_ended);
   request.set_limit(filter.limit);
   const auto reply =
-      Ask<v1::ListTransactionsResponse>(*core_, CallKind::kSlow, timeout_ms, request);
+      Ask<v1::ListTransactionsResponse>(*core_, CallKind::kList, timeout_ms, request);
   if (!reply.ok()) return WithUpgradeAdvice(reply.error());
   return ToList(reply.value());
 }

@@ -9,7 +9,7 @@ Result<TrashView> TrashCalls::List(bool check_replicas) const {
   v1::ListTrashRequest request;
   request.set_check_replicas(check_replicas);
   TRY_ASSIGN(const auto response,
-             Ask<v1::ListTrashResponse>(client.core(), CallKind::kQuick, timeout_ms, request));
+             Ask<v1::ListTrashResponse>(client.core(), CallKind::kList, timeout_ms, request));
   TrashView view{.topics = {}, .retention_ms = response.retention_ms()};
   for (const auto& topic : response.topics()) {
     view.topics.push_back({topic.name(),

@@ -59,6 +59,17 @@ bool MustConfirm(const Core& core, CallKind kind, const std::string& node) {
   return kind == CallKind::kChangeOnce || !core.nodes.IsConfirmed(node, since_us);
 }
 
+/// A list is as fresh as the node that gives it.
+Reply<Freshness> TryList(Core& core, const CallTarget& target,
+                         const std::function<Reply<Freshness>(const CallTarget&)>& try_at) {
+  const TimeLeft left(core, target.timeout_ms);
+  const Reply<Freshness> confirmed =
+      ConfirmNode(core, {target.node, std::min(left.ms(), core.options.try_timeout_ms)});
+  if (!confirmed.ok()) return confirmed;
+  const Reply<Freshness> listed = try_at({target.node, left.ms()});
+  return listed.ok() ? confirmed : listed;
+}
+
 }  // namespace
 
 void PauseFor(Executor& loop, int64_t pause_ms) {
@@ -113,6 +124,7 @@ Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
       is_quick ? core.options.try_timeout_ms : std::max<int64_t>(1, timeout_ms / 2);
   const auto try_ms = [&] { return std::min(left.ms(), longest_try_ms); };
   const auto try_node = [&](const std::string& node) -> Reply<Freshness> {
+    if (kind == CallKind::kList) return TryList(core, {node, try_ms()}, try_at);
     if (MustConfirm(core, kind, node)) {
       const Reply<Freshness> confirmed = ConfirmNode(core, {node, try_ms()});
       if (!confirmed.ok()) return confirmed.failure();

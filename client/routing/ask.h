@@ -24,6 +24,9 @@ enum class CallKind : uint8_t {
   /// May be repeated, and a node may wait for a leader. A try takes at most half of the time, so
   /// that a second node gets its turn when the first one hangs.
   kSlow,
+  /// As kSlow, for a list of what the node knows or can collect. If the node knows no controller,
+  /// the list may be outdated or incomplete, and the other nodes are asked for a better one.
+  kList,
   /// As kSlow. If time runs out after a try that may have been carried out, the error is kTimeout.
   kChange,
   /// A change that is not safe to repeat. It goes to a node that has just named the controller's

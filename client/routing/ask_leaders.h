@@ -23,12 +23,12 @@ Result<Response> AskLeaders(Core& core, int64_t timeout_ms, const Message& reque
   constexpr int64_t kLongestPauseUs = 250'000;
 
   const TimeLeft left(core, timeout_ms);
-  TRY_ASSIGN(Response answer, Ask<Response>(core, CallKind::kSlow, timeout_ms, request));
+  TRY_ASSIGN(Response answer, Ask<Response>(core, CallKind::kList, timeout_ms, request));
   const TimeLeft wait(core, std::min(kLeaderWaitMs, left.ms() / 2));
   Backoff backoff(kFirstPauseUs, kLongestPauseUs);
   while (!is_complete(answer) && !wait.over()) {
     PauseFor(core.loop, std::min(backoff.NextUs() / 1000, wait.ms()));
-    Reply<Response> next = Ask<Response>(core, CallKind::kSlow, left.ms(), request);
+    Reply<Response> next = Ask<Response>(core, CallKind::kList, left.ms(), request);
     if (!next.ok()) break;
     answer = std::move(next).value();
   }

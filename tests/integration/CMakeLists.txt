@@ -17,6 +17,7 @@ target_compile_definitions(integration_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE
 jangada_python_test(cli_integration_test FILE cli_test.py LABELS integration LONG)
 jangada_python_test(compaction_integration_test FILE compaction_test.py LABELS integration)
 jangada_python_test(transactions_integration_test FILE transactions_test.py LABELS integration)
+jangada_python_test(cut_links_test LABELS integration downloads)
 jangada_python_test(dev_test FILE dev_test.py::LifeTest LABELS integration)
 jangada_python_test(balance_drain_test FILE balance_test.py::DrainTest LABELS integration)
 foreach(test access_control cluster_config cut_off erase kafka_listeners nearest_replica quota released_bucket shard_threads status

@@ -55,7 +55,7 @@ def delete_topic(nodes: Nodes, name: str) -> None:
 
 def topics(nodes: Nodes) -> dict[str, int]:
     request = admin_pb2.ListTopicsRequest()
-    answer = nodes.call(lambda node, seconds: node.admin.ListTopics(request, timeout=seconds))
+    answer = nodes.list_from(lambda node, seconds: node.admin.ListTopics(request, timeout=seconds))
     return {topic.name: topic.partitions for topic in answer.topics}
 
 

@@ -6,6 +6,7 @@ The watchdog breaks the calls to a node that hangs.
 """
 
 import atexit
+import contextlib
 import functools
 import math
 import threading
@@ -284,6 +285,15 @@ class Nodes:
                 node.changes.discard(token)
 
         return self.call(carefully)
+
+    def list_from(self, attempt: Callable[[Node, float], T]) -> T:
+        """`call` for what a node knows itself. That may be outdated if it knows no controller, so others are asked."""
+        answer = self.call(attempt)
+        if (known := self._without_controller) and known[0] is self.current:
+            self.pass_over(known[0], PROBE_SECONDS)
+            with contextlib.suppress(JangadaError):
+                return self.call(attempt, timeout=min(PROBE_SECONDS, self.timeout))
+        return answer
 
     def reach(self, on_retry: Callable[[JangadaError], None] | None = None) -> Node:
         """A node that answers, and at which the user is logged in: where to begin a stream."""
