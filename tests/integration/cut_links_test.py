@@ -22,7 +22,7 @@ ASK_FOR_END = """import sys, jangada
 from jangada._offsets import ask_once
 nodes = jangada.Client(sys.argv[1])._nodes
 ends = {jangada.TopicPartition("old", 0): "end"}
-print(*(len(ask_once(nodes, ends, "read_uncommitted", 5).found) for _ in range(2)))"""
+print(*(len(ask_once(nodes, ends, "read_uncommitted", 10).found) for _ in range(2)))"""
 
 
 @unittest.skipUnless(can_make_namespaces(), "needs root, for network namespaces")
@@ -51,8 +51,10 @@ class CutLinksTest(unittest.TestCase):
         return self.run_as_client(BIN / "jangada", "-b", self.addresses(numbers), *words, "--timeout", f"{PATIENCE}s")
 
     def cut_off_node_1(self) -> None:
+        logged = self.nodes[1].log.stat().st_size
         self.network.block([(1, 2), (1, 3), (2, 1), (3, 1)])
-        wait_until(lambda: "no contact with a majority" in self.nodes[1].log.read_text(), PATIENCE, "node 1 to notice")
+        wait_until(lambda: b"no contact with a majority" in self.nodes[1].log.read_bytes()[logged:], PATIENCE,
+                   "node 1 to notice")
         wait_until(lambda: json.loads(self.jangada((2,), "cluster", "status", "-o", "json"))["controller"] in (2, 3),
                    PATIENCE, "a controller")
 

@@ -105,6 +105,13 @@ class CutOffTest(unittest.TestCase):
         wait_until(lambda: not self.is_sent_on_after(*metadata_of("led-there")), SECONDS, "the node to serve again")
         self.reader("led-there")
 
+    def test_the_deadline_of_a_quiet_stream_sends_no_client_away_from_a_sound_node(self) -> None:
+        self.reader("led-there")
+        quiet = [{"topic": "led-there", "offset": 1}]
+        streams = [Stream(self.channel, "Log/Consume", {}, seconds=3).send(partitions=quiet).half_close()
+                   for _ in range(10)]
+        self.assertEqual({stream.end() for stream in streams}, {"DEADLINE_EXCEEDED"})
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -261,6 +261,8 @@ void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
 void ConsumeCall::Restart(size_t i, const Error& error) {
   Cursor* cursor = &cursors_[i];
   if (error.code == ErrorCode::kThrottled) return AdvanceAfter(kMaxBackoffUs, i);
+  if (error.code == ErrorCode::kUnavailable && scope_.MicrosLeft() <= 0)  // the leader is not asked
+    return Fail({ErrorCode::kTimeout, "The call has reached its deadline."}, nullptr);
   const bool reset = error.code == ErrorCode::kOffsetOutOfRange &&
                      request_.out_of_range() >= v1::OUT_OF_RANGE_EARLIEST;
   if (!reset) return Fail(error, &cursor->where);

@@ -40,11 +40,11 @@ def encode_response(name: str, **response: Any) -> bytes:
 
 
 class Stream:
-    def __init__(self, channel: Any, name: str, metadata: dict[str, str]) -> None:
+    def __init__(self, channel: Any, name: str, metadata: dict[str, str], seconds: float = SECONDS) -> None:
         self.method = METHODS[name]
         self.requests: queue.Queue[bytes | None] = queue.Queue()
         self.responses = channel.stream_stream(f"/jangada.v1.{name}")(
-            iter(self.requests.get, None), timeout=SECONDS, metadata=list(metadata.items()))
+            iter(self.requests.get, None), timeout=seconds, metadata=list(metadata.items()))
 
     def send(self, **request: Any) -> "Stream":
         message = json_format.ParseDict(request, _FACTORY.GetPrototype(self.method.input_type)())
