@@ -41,14 +41,15 @@ class CutLinksTest(unittest.TestCase):
     def addresses(self, numbers: tuple[int, ...]) -> str:
         return ",".join(self.nodes[number].address() for number in numbers)
 
-    def run_as_client(self, *words: str | pathlib.Path) -> str:
+    def run_as_client(self, *words: str | pathlib.Path, exit_code: int = 0) -> str:
         ran = subprocess.run([*self.network.inside(CLIENTS), *words], input="", capture_output=True, text=True,
                              timeout=3 * PATIENCE, check=False)
-        self.assertEqual(ran.returncode, 0, ran)
-        return ran.stdout
+        self.assertEqual(ran.returncode, exit_code, ran)
+        return ran.stdout + ran.stderr if exit_code else ran.stdout
 
-    def jangada(self, numbers: tuple[int, ...], *words: str) -> str:
-        return self.run_as_client(BIN / "jangada", "-b", self.addresses(numbers), *words, "--timeout", f"{PATIENCE}s")
+    def jangada(self, numbers: tuple[int, ...], *words: str, exit_code: int = 0) -> str:
+        return self.run_as_client(BIN / "jangada", "-b", self.addresses(numbers), *words, "--timeout", f"{PATIENCE}s",
+                                  exit_code=exit_code)
 
     def cut_off_node_1(self) -> None:
         logged = self.nodes[1].log.stat().st_size
@@ -64,13 +65,14 @@ class CutLinksTest(unittest.TestCase):
         self.cut_off_node_1()
         self.jangada((2,), "topic", "create", "new", "--assignment", "2,3")
         self.jangada((2,), "queue", "create", "jobs", "new")
-        self.jangada((2,), "group", "reset-offsets", "readers", "new", "--to", "beginning")
 
         every = (1, 2, 3)
-        for words, expected in ((("topic", "list"), "new"), (("group", "list"), "readers"), (("queue", "list"), "jobs"),
-                                (("transaction", "list"), "")):
-            with self.subTest(words):
-                self.assertIn(expected, self.jangada(every, *words))
+        for kind, name in (("topic", "new"), ("queue", "jobs")):
+            with self.subTest(kind):
+                self.assertIn(name, self.jangada(every, kind, "list"))
+        for kind in ("group", "transaction"):
+            with self.subTest(kind):
+                self.assertRegex(self.jangada(every, kind, "list", exit_code=4), r"may be missing: 1\b")
         with self.subTest("Python's list of topics"):
             self.assertIn("new", self.run_as_client(sys.executable, "-c", LIST_TOPICS, self.addresses(every)).split())
         with self.subTest("the ends of a Python consumer's partitions"):

@@ -292,7 +292,7 @@ class Nodes:
         if (known := self._without_controller) and known[0] is self.current:
             self.pass_over(known[0], PROBE_SECONDS)
             with contextlib.suppress(JangadaError):
-                return self.call(attempt, timeout=min(PROBE_SECONDS, self.timeout))
+                return self.call(attempt, timeout=self.attempt_seconds)
         return answer
 
     def reach(self, on_retry: Callable[[JangadaError], None] | None = None) -> Node:
