@@ -228,8 +228,9 @@ class RecoverGroupsTest(unittest.TestCase):
         return ran.out
 
     def join(self, group):
+        """With -E, or kcat exits when the nodes that lack their majority close its connections."""
         member = self.enterContext(subprocess.Popen(
-            ["kcat", "-q", "-b", self.cluster.address(1, "kafka"), "-G", group, "-X", "session.timeout.ms=6000",
+            ["kcat", "-q", "-E", "-b", self.cluster.address(1, "kafka"), "-G", group, "-X", "session.timeout.ms=6000",
              "-X", "enable.auto.offset.store=false", "events"], stdout=subprocess.DEVNULL))
         self.addCleanup(member.kill)
         wait_until(lambda: json.loads(self.do("group", "describe", group, "-o", "json"))["members"], 60, "it to join")
