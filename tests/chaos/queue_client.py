@@ -24,6 +24,7 @@ QUEUE = "chaos-workers"
 SETTINGS = {"errors.deadletterqueue.topic.name": LETTERS, "errors.deadletterqueue.copy.record.enable": "true",
             "share.deliver.at.enable": "true", "share.record.lock.duration.ms": "10000", "share.retry.backoff.ms": "0"}
 WORKER_SECONDS = (5, 40)  # how long a worker stays
+REQUEST_SECONDS = 60  # how long librdkafka waits for a silent node, also for the last requests of a worker that closes
 CONTROL_QUEUE = "chaos-control"
 DELIVERY_LIMIT = 5
 IN_FLIGHT = 20
@@ -162,7 +163,7 @@ class Workload:
         except confluent_kafka.KafkaException as error:
             logging.warning("a worker ends: %s", error)
         finally:
-            call_or_abandon(worker.close, CLOSE_SECONDS)
+            call_or_abandon(worker.close, CLOSE_SECONDS + 2 * REQUEST_SECONDS)
 
     def keep_working(self, is_stock: bool, chance: random.Random) -> None:
         work = self.work_through_kafka if is_stock else self.work_through_grpc
