@@ -70,6 +70,8 @@ class CutLinksTest(unittest.TestCase):
         for kind, name in (("topic", "new"), ("queue", "jobs")):
             with self.subTest(kind):
                 self.assertIn(name, self.jangada(every, kind, "list"))
+        with self.subTest("a queue that node 1 has not heard of"):
+            self.assertIn("new", self.jangada(every, "queue", "describe", "jobs"))
         for kind in ("group", "transaction"):
             with self.subTest(kind):
                 self.assertRegex(self.jangada(every, kind, "list", exit_code=4), r"may be missing: 1\b")

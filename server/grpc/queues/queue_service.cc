@@ -32,7 +32,9 @@ void WithQueue(UnaryCall* call, const std::string& name, bool must_exist, Then t
   call->forwarding().Resolve<QueuePtr>(
       call->scope(), look_up,
       [call, name, then = std::move(then)](const Result<QueuePtr>& queue) mutable {
-        queue.ok() ? then(*queue) : call->Fail(NoSuchQueue(name));
+        if (queue.ok()) return then(*queue);
+        // A node that is cut off has not heard of the newest queues.
+        if (call->Passes(call->broker().CheckNotCutOff())) call->Fail(NoSuchQueue(name));
       });
 }
 
