@@ -1,5 +1,5 @@
 jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc host_port.cc hosts_file.cc loopback.cc murmur2.cc printable.cc result.cc
-  saved_text.cc subject_spelling.cc text_file.cc utf8.cc uuid.cc version.cc)
+  saved_text.cc subject_spelling.cc system_authorities.cc text_file.cc utf8.cc uuid.cc version.cc)
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 
 # Threads that run tasks. The core has none, hence not in jangada_base.
@@ -14,8 +14,8 @@ find_package(CURL 7.87 REQUIRED GLOBAL)
 find_package(nlohmann_json REQUIRED GLOBAL)
 jangada_library(jangada_oauth COLD SOURCES http_client.cc oauth.cc PUBLIC jangada_base PRIVATE CURL::libcurl nlohmann_json::nlohmann_json)
 
-if(NOT PROJECT_IS_TOP_LEVEL)
-  return()  # another project takes the client library only
+if(JANGADA_CLIENT_ONLY)
+  return()
 endif()
 
 # The commit is a library of its own, so that a new commit links the programs again and not every test.

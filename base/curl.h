@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/printable.h"
+#include "base/system_authorities.h"
 
 namespace jangada::curl {
 
@@ -36,7 +37,11 @@ inline void SetCommonOptions(CURL* easy, const std::string& ca_file) {
   if (!ca_file.empty()) {
     curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file.c_str());
     curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
+    return;
   }
+  const SystemAuthorities system = FindSystemAuthorities();
+  curl_easy_setopt(easy, CURLOPT_CAINFO, system.file.empty() ? nullptr : system.file.c_str());
+  curl_easy_setopt(easy, CURLOPT_CAPATH, system.folder.c_str());
 }
 
 /// Why a transfer failed, fit for a log. `detail` is the text of CURLOPT_ERRORBUFFER. It is left

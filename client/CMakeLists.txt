@@ -5,6 +5,9 @@ add_library(jangada_client_grpc OBJECT
   rpc/fork_guard.cc transactions/transaction_wire.cc wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc
   wire/wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+  target_compile_options(jangada_client_grpc PRIVATE -Wno-free-nonheap-object)  # a false alarm for vectors of one element
+endif()
 add_library(jangada_client_admin OBJECT
   admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/maintenance.cc admin/queues.cc admin/quotas.cc
   admin/recovery.cc admin/security.cc admin/transactions.cc admin/trash.cc)
@@ -28,8 +31,8 @@ jangada_library(jangada_client
   PRIVATE jangada_oauth jangada_proto jangada_thread_executor jangada_x509 nlohmann_json::nlohmann_json OpenSSL::SSL
     PkgConfig::JANGADA_CODECS)
 
-if(NOT PROJECT_IS_TOP_LEVEL)
-  return()  # another project takes the client library only
+if(JANGADA_CLIENT_ONLY)
+  return()
 endif()
 
 jangada_cold(jangada_client_admin jangada_grpc_headers)
@@ -111,5 +114,5 @@ jangada_library(jangada_cli_dev COLD
   PUBLIC jangada_cli
   PRIVATE Boost::headers nlohmann_json::nlohmann_json)
 add_executable(jangada cli/main.cc)
-target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert jangada_cli_dev jangada_cli_mirror PkgConfig::JANGADA_ABSL_SYNC ${JANGADA_ALLOCATOR})
+target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert jangada_cli_dev jangada_cli_mirror jangada_abseil gRPC::grpc++ ${JANGADA_ALLOCATOR})
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Builds Jangada: installs what is missing, configures with Ninja, builds.
 #
-#   scripts/build.sh [release|debug|asan|tsan|fuzz|coverage] [TARGET...]
+#   scripts/build.sh [release|shipped|debug|asan|tsan|fuzz|coverage] [TARGET...]
 #
 #   release   optimised (default)
+#   shipped   the programs of the tarball and the image: optimised, with conda-forge's libraries and all features
 #   debug     not optimised, DCHECK on
 #   asan      AddressSanitizer and UndefinedBehaviorSanitizer over everything of ours
 #   tsan      ThreadSanitizer, only the tests with threads that call neither gRPC nor RocksDB
@@ -11,6 +12,7 @@
 #   coverage  counts which lines the simulator reaches; builds only what scripts/sim.sh --coverage needs
 #
 # Without a TARGET everything of the preset is built. Binaries land in build/PRESET/bin/.
+# JANGADA_LIBRARIES=conda or debian chooses the libraries of release (scripts/setup.sh); the presets from debug on take Debian's.
 # JOBS=N sets the number of compilers; by default one per core, fewer where memory is short.
 # DEBUG_LINES=1 gives the release build line numbers, for debuggers and profilers. It keeps them until DEBUG_LINES=0.
 # Exit: 0 built, 1 not, 2 wrong arguments.
@@ -21,7 +23,7 @@ readonly FAST_MINUTES=9 SLOW_MINUTES=36  # as in README.md
 
 case "${1:-}" in
   -h | --help) print_help; exit 0 ;;
-  release | debug | asan | tsan | fuzz | coverage) preset="$1"; shift ;;
+  release | shipped | debug | asan | tsan | fuzz | coverage) preset="$1"; shift ;;
   "") preset=release ;;
   *) usage_error "$1 is not a preset." ;;
 esac
@@ -32,7 +34,14 @@ esac
 needs=()
 [[ ! "$* " =~ ^((jangada|jangada-server|installable)\ )+$ ]] || needs=(--programs)
 [[ "$preset" != fuzz ]] || needs=(--fuzz)
+case "$preset" in
+  release) JANGADA_LIBRARIES="$("$ROOT/scripts/setup.sh" --choose "${needs[@]}")" ;;
+  shipped) JANGADA_LIBRARIES=conda ;;
+  *) JANGADA_LIBRARIES=debian ;;
+esac
+export JANGADA_LIBRARIES
 "$ROOT/scripts/setup.sh" "${needs[@]}"
+find_tools
 if "$ROOT/scripts/setup.sh" --check 2>/dev/null; then testing=ON; else testing=OFF; fi
 
 # The cache serves every checkout on the machine: paths below the checkout do not count.
@@ -43,6 +52,10 @@ export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file
 options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo)
 targets=("$@")
 case "$preset" in
+  shipped)
+    options+=(-DJANGADA_ALL_FEATURES=ON)
+    testing=OFF
+    ;;
   debug) options=(-DCMAKE_BUILD_TYPE=Debug) ;;
   asan) options+=(-DJANGADA_ASAN=ON) ;;
   tsan)
@@ -62,11 +75,22 @@ esac
 options+=(-DBUILD_TESTING="$testing" ${DEBUG_LINES:+"-DJANGADA_DEBUG_LINES=$DEBUG_LINES"})
 
 build="$ROOT/build/$preset"
+# CMake keeps the compiler and the libraries that it has found, so the folder is begun anew when they change.
+made_from="$(cat "$build/libraries" 2>/dev/null || echo debian)"
+[[ "$made_from" == "$JANGADA_LIBRARIES" ]] || rm -rf "$build"
+if [[ "$JANGADA_LIBRARIES" == conda ]]; then
+  [[ ! "$CONDA_FOLDER/made-from" -nt "$build/libraries" ]] || rm -rf "$build"
+  options+=(-DCMAKE_CXX_COMPILER="$CONDA_FOLDER/bin/c++" -DCMAKE_PREFIX_PATH="$CONDA_FOLDER"
+    -DJANGADA_PYTHON="$CONDA_FOLDER/bin/python3")
+fi
+mkdir -p "$build"
+echo "$JANGADA_LIBRARIES" >"$build/libraries"
 started=$SECONDS
 if ! output="$(cmake -S "$ROOT" -B "$build" -G Ninja "${options[@]}" 2>&1)"; then
   printf '%s\n' "$output" >&2
   die "CMake could not configure the build, see above."
 fi
+sed -n '/^CMake Warning/,/^-- /{/^-- /!p}' <<<"$output" >&2
 jobs="$(compiler_jobs)"
 if [[ "$preset" == release && ! -e "$build/bin/jangada-server" ]]; then
   cores=$((0 < jobs && jobs < $(nproc) ? jobs : $(nproc)))

@@ -130,6 +130,7 @@ consume_everything() {
 }
 
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server
+find_tools
 
 if [[ -f "$dir/cluster/cluster" ]]; then
   cluster stop >/dev/null || true

@@ -10,9 +10,13 @@
 #   --test   makes them all, then installs and uses them on bare Debian systems, each in
 #            namespaces of its own. Needs root and Debian's and Python's package registries; takes minutes.
 #
-# Without a word all are made. Earlier packages of the same kind are replaced.
+# Without a word all are made. Earlier packages of the same kind are replaced. It needs Debian. The .deb files use Debian's
+# libraries. The tarball and the image hold those of environment.yml, which takes micromamba, mamba or conda on PATH; without
+# one, or with JANGADA_LIBRARIES=debian, they hold Debian's too.
 # Exit: 0 made, 1 not, 2 wrong arguments.
 set -euo pipefail
+bundled_libraries="${JANGADA_LIBRARIES:-conda}"
+export JANGADA_LIBRARIES=debian  # for the tools that pack, and for the .deb files
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 kinds=()
@@ -43,18 +47,28 @@ make_deb() {
     -D CPACK_DEBIAN_PACKAGE_RELEASE="$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S)"
 }
 
-make_tarball() { python3 "$ROOT/scripts/lib/tarball.py" "$build/bin" "$work"; }
+make_tarball() { python3 "$ROOT/scripts/lib/tarball.py" "$bundled/bin" "$work"; }
 
-make_image() { python3 "$ROOT/scripts/lib/oci_image.py" "$build/bin" "$work"; }
+make_image() { python3 "$ROOT/scripts/lib/oci_image.py" "$bundled/bin" "$work"; }
 
 make_python() {
   python3 -m venv "$work/venv" && "$work/venv/bin/pip" wheel --no-deps --wheel-dir "$work" "$ROOT"
 }
 
 "$ROOT/scripts/setup.sh" --package
+bundled=""
+if [[ "${kinds[*]}" =~ tarball|image ]]; then
+  if [[ "$bundled_libraries" == conda ]] && "$ROOT/scripts/lib/conda_environment.sh"; then
+    bundled="$ROOT/build/shipped"
+    "$ROOT/scripts/build.sh" shipped jangada jangada-server
+  else
+    bundled="$build"
+    say "the tarball and the image get Debian's libraries, whose gRPC 1.51 has known flaws: docs/operate/install.md"
+  fi
+fi
 # The library in libjangada-dev has line numbers. All programs are packed without them.
 [[ "${kinds[*]}" != *deb* ]] || export DEBUG_LINES="${DEBUG_LINES:-1}"
-[[ "${kinds[*]}" == python ]] || "$ROOT/scripts/build.sh" release installable
+[[ "${kinds[*]}" != *deb* && "$bundled" != "$build" ]] || "$ROOT/scripts/build.sh" release installable
 declare -A suffix=([deb]=.deb [tarball]=.tar.gz [image]=.oci.tar [python]=.whl)
 for kind in "${kinds[@]}"; do
   "make_$kind" >"$work/log" 2>&1 || { cat "$work/log" >&2; die "could not make the $kind package, see above."; }

@@ -3,7 +3,7 @@
 # when nothing is missing, so the other scripts call it every time.
 #
 #   scripts/setup.sh [--programs] [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package]
-#                    [--package-test] [--arm64] [--check] [--list]
+#                    [--package-test] [--arm64] [--check] [--list] [--choose]
 #
 #   --programs  only what builds the two programs and runs the demo: nothing for the tests
 #   --format  also clang-format
@@ -16,49 +16,59 @@
 #   --package-test  also what its --test makes, boots and unpacks systems with
 #   --arm64   also the cross-compiler and the emulator of scripts/arm64.sh
 #   --check   installs nothing: lists what is missing and exits 1 if anything is
-#   --list    installs nothing: prints the packages, one a line
+#   --list    installs nothing: prints Debian's packages, one a line
+#   --choose  installs nothing: prints which libraries it would take, debian or conda
 #
-# We build and test on Debian 12 and 13. Where systems name a package differently, the first name that this one offers
-# is taken. Needs root, or sudo, only when a package is missing.
+# On Debian 12 and 13 it installs Debian's packages, with root or sudo. On any other Linux, and without root, it makes the
+# environment of environment.yml in build/conda, with micromamba, mamba or conda. JANGADA_LIBRARIES=conda or debian
+# chooses instead; once the programs were built with conda's libraries, that choice stays.
 # Exit: 0 everything is installed, 1 something could not be, 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 # a|b: one of these.
-packages=(
+in_conda=(  # environment.yml has these too
   build-essential cmake ninja-build ccache mold pkg-config
-  libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc  # the APIs
+  libgrpc++-dev libprotobuf-dev libprotoc-dev protobuf-compiler protobuf-compiler-grpc  # the APIs
   librocksdb-dev libsnappy-dev libzstd-dev liblz4-dev zlib1g-dev          # storage, compression
   'libboost1.83-dev|libboost1.81-dev'
   libfmt-dev libspdlog-dev libyaml-cpp-dev libssl-dev libre2-dev nlohmann-json3-dev libcli11-dev
-  libavro-dev libprotoc-dev                                               # the console decodes records
-  libcurl4-openssl-dev libcjose-dev libjansson-dev ca-certificates        # tokens of identity providers
-  libpugixml-dev                                                          # S3's answers
+  libcurl4-openssl-dev libpugixml-dev                                     # identity providers, S3
   libgoogle-perftools-dev                                                 # tcmalloc
-  libsystemd-dev                                                          # the watchdog
   python3                                                                 # the demo's checker
 )
-[[ " $* " == *" --programs "* ]] || packages+=(
-  libgtest-dev libgmock-dev python3-pytest python3-pytest-subtests        # tests
-  python3-grpcio python3-protobuf                                         # tests of the gRPC API
-  python3-venv                                                            # tests install Python clients and linters
-  kcat                                                                    # tests with a stock Kafka client
-  e2fsprogs mount procps iproute2                                         # crash tests
-  openssl                                                                 # tests: another authority's certificates
-  elfutils                                                                # tests: the stacks of a client that hangs
-  zsh                                                                     # tests of its completion
-  curl                                                                    # the README's tour
-  nftables strace libfaketime librdkafka-dev                              # chaos.sh
+packages=(
+  libavro-dev                                                             # the console decodes records
+  libcjose-dev libjansson-dev ca-certificates                             # tokens of identity providers
 )
+if [[ " $* " != *" --programs "* ]]; then
+  in_conda+=(
+    libgtest-dev libgmock-dev python3-pytest python3-pytest-subtests      # tests
+    python3-grpcio python3-protobuf                                       # tests of the gRPC API
+    python3-venv                                                          # tests install Python clients and linters
+    kcat                                                                  # tests with a stock Kafka client
+    procps                                                                # crash tests
+    openssl                                                               # tests: another authority's certificates
+    zsh                                                                   # tests of its completion
+    curl                                                                  # the README's tour
+    strace libfaketime librdkafka-dev                                     # chaos.sh
+  )
+  packages+=(
+    e2fsprogs mount iproute2                                              # crash tests
+    elfutils                                                              # tests: the stacks of a client that hangs
+    nftables                                                              # chaos.sh
+  )
+fi
 formatter=(clang-format-19)  # each version lays out some code in its own way
 check_only=false
 list_only=false
+choose_only=false
 for argument in "$@"; do
   case "$argument" in
     --programs) ;;
     --docs) packages+=(ca-certificates); command -v go >/dev/null || packages+=(golang-go) ;;
     --browser) packages+=('chromium-headless-shell|chromium-browser' 'chromium-driver|chromium-chromedriver'
-      python3-selenium fonts-dejavu-core) ;;
+      python3-selenium python3-pytest python3-pytest-subtests python3-grpcio python3-protobuf fonts-dejavu-core) ;;
     --kafka)
       packages+=(ca-certificates)
       command -v java >/dev/null || packages+=(default-jre-headless)
@@ -72,13 +82,18 @@ for argument in "$@"; do
     --arm64) packages+=(g++-aarch64-linux-gnu qemu-user) ;;
     --check) check_only=true ;;
     --list) list_only=true ;;
+    --choose) choose_only=true ;;
     -h | --help) print_help; exit 0 ;;
     *) usage_error "$argument is not an option of this command." ;;
   esac
 done
 
-command -v dpkg-query >/dev/null ||
-  die "this system has no dpkg; install by hand what these packages hold: ${packages[*]}"
+[[ "${JANGADA_LIBRARIES:-debian}" =~ ^(debian|conda)$ ]] || usage_error "JANGADA_LIBRARIES must be debian or conda."
+beside_conda=("${packages[@]}")
+packages=("${in_conda[@]}" "${packages[@]}")
+release="$(. /etc/os-release 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}")" || true
+is_tested_release() { [[ "$release" == "debian 12" || "$release" == "debian 13" ]]; }
+has_apt() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
 
 find_missing() {
   local entry name names
@@ -113,6 +128,31 @@ if $list_only; then
   exit 0
 fi
 
+# Debian's packages, if they are installed or can be. Another system with apt may have too old ones.
+can_take_debian() {
+  has_apt || return 1
+  find_missing
+  ((${#missing[@]})) || return 0
+  is_tested_release || ! conda_program >/dev/null || return 1
+  ((EUID == 0)) || { command -v sudo >/dev/null && sudo true; }
+}
+
+libraries="$(current_libraries)"
+[[ -n "${JANGADA_LIBRARIES:-}" || "$libraries" == conda ]] || $check_only || can_take_debian || libraries=conda
+if $choose_only; then
+  echo "$libraries"
+  exit 0
+fi
+
+if [[ "$libraries" == conda ]]; then
+  ! $check_only || exec "$ROOT/scripts/lib/conda_environment.sh" --check
+  "$ROOT/scripts/lib/conda_environment.sh"
+  # The rest is a bonus: the build does without its features, and the tests that need it are skipped.
+  has_apt && ((EUID == 0)) || exit 0
+  packages=("${beside_conda[@]}")
+fi
+
+has_apt || die "this system has no apt; JANGADA_LIBRARIES=conda takes the libraries from conda-forge."
 find_missing
 ((${#missing[@]})) || exit 0
 if $check_only; then
@@ -126,9 +166,7 @@ if ((EUID != 0)); then
   as_root=(sudo)
 fi
 
-release="$(. /etc/os-release 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}")"
-[[ "$release" == "debian 12" || "$release" == "debian 13" ]] ||
-  say "this is ${release:-an unknown system}; we test on Debian 12 and 13, and try anyway"
+is_tested_release || say "this is ${release:-an unknown system}; we test on Debian 12 and 13, and try anyway"
 
 apt() {
   ${as_root[@]+"${as_root[@]}"} env DEBIAN_FRONTEND=noninteractive \
@@ -150,7 +188,7 @@ if ! install_missing >"$log" 2>&1; then
   apt update >"$log" 2>&1 || { cat "$log" >&2; die "apt-get update failed, see above."; }
   install_missing >"$log" 2>&1 || {
     cat "$log" >&2
-    die "apt-get could not install the packages, see above."
+    die "apt-get could not install the packages, see above. JANGADA_LIBRARIES=conda takes them from conda-forge."
   }
 fi
 

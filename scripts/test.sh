@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Sets up, builds and runs the tests: the unit tests, storage, the simulator, and real nodes for each feature. Once
-# Debian's packages are installed, that needs no network, no root and no browser.
+# the packages are installed (scripts/setup.sh), that needs no network, no root and no browser.
 #
 #   scripts/test.sh [release|debug|asan|tsan] [--quick | --all] [CTEST-OPTION...]
 #
@@ -52,6 +52,7 @@ scope="${scope:-$implied_scope}"
 targets=()
 [[ "$scope" == all || "$preset" == tsan ]] || targets=(default_tests)
 "$ROOT/scripts/build.sh" "$preset" "${targets[@]}"
+find_tools
 
 # scripts/cmake/JangadaTests.cmake explains the labels.
 build="$ROOT/build/$preset"
@@ -64,9 +65,23 @@ esac
 ! $lists_only || exec "${ctest[@]}" "${options[@]}"
 
 selects_any() { [[ "$("${ctest[@]}" "${options[@]}" -N "$@" 2>/dev/null)" != *"Total Tests: 0"* ]]; }
+# Without root on Debian, scripts/setup.sh cannot install what conda's environment lacks.
+skipped_labels=""
+skip_label() {
+  say "skipping the tests with the label $1: they need $2"
+  skipped_labels+="${skipped_labels:+|}$1"
+}
 if [[ "$scope" == all ]]; then
   ! selects_any -L packages || "$ROOT/scripts/setup.sh" --package
-  ! selects_any -L browser || "$ROOT/scripts/setup.sh" --browser
+  if selects_any -L browser; then
+    "$ROOT/scripts/setup.sh" --browser
+    /usr/bin/python3 -c 'import selenium' 2>/dev/null || skip_label browser "Debian's Chromium and Selenium"
+  fi
+  if selects_any -L downloads -L docs; then
+    "$ROOT/scripts/setup.sh" --docs --kafka
+    { command -v go && command -v mvn; } >/dev/null || skip_label docs "Go and Maven"
+  fi
+  [[ -z "$skipped_labels" ]] || ctest+=(-LE "^($skipped_labels)$")
   if selects_any -L downloads -L docs; then
     "$ROOT/scripts/lib/test_tools.sh" --docs
   elif selects_any -L downloads; then

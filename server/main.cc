@@ -29,7 +29,6 @@
 
 #include "base/log.h"
 #include "base/version.h"
-#include "base/x509_lifetime.h"
 #include "server/config/config.h"
 #include "server/config/environment.h"
 #include "server/config/log_level.h"
@@ -38,6 +37,7 @@
 #include "server/node/node.h"
 #include "server/node/process/async_logger.h"
 #include "server/node/process/health_check.h"
+#include "server/node/process/libraries.h"
 #include "server/node/process/service_manager.h"
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -213,6 +213,7 @@ int Run(const Config& config, std::function<LoadedConfig()> load_config) {
   static LogSink log(config.log.file);
   static EndSignal end;
   if (!SetUpLog(config, log)) return 1;
+  jangada::server::LogVersions(config);
   WatchSignals(end, log);
   Node node(config, [](const Error& error) { end.Raise(error); }, std::move(load_config));
   if (const Status started = node.Start(); !started.ok()) {
@@ -271,10 +272,7 @@ int MarkAsRestored(const Config& config, const std::string& name) {
 int main(int argc, char** argv) {
   namespace console = jangada::server::console;
   if (argc == 2 && argv[1] == console::kDecoderArgument) return console::RunDecoder();
-  // Otherwise gRPC reads in pieces of 64 KiB whatever it is told, and followers must copy every
-  // large batch together (server/peer/frame_buffer.h).
-  setenv("GRPC_EXPERIMENTS", "-tcp_read_chunks", /*replace=*/0);
-  jangada::x509::KeepOpenSslAtExit();
+  jangada::server::PrepareLibraries();
   CLI::App app("A node of a Jangada cluster: a Raft-replicated, partitioned log.",
                "jangada-server");
   app.set_version_flag("--version", jangada::VersionAndCommit());

@@ -1,14 +1,15 @@
 # Record batches: pure, nothing of RocksDB.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(JANGADA_CODECS REQUIRED IMPORTED_TARGET GLOBAL liblz4 libzstd zlib)
+find_package(Snappy CONFIG REQUIRED GLOBAL)
 jangada_library(jangada_record_batch
   SOURCES record_batch/blank.cc record_batch/builder.cc record_batch/codec.cc record_batch/imported.cc record_batch/marker.cc
     record_batch/patch.cc record_batch/record_batch.cc record_batch/records.cc record_batch/repack.cc record_batch/thin.cc
   PUBLIC jangada_base
-  PRIVATE PkgConfig::JANGADA_CODECS snappy)
+  PRIVATE PkgConfig::JANGADA_CODECS Snappy::snappy)
 
-if(NOT PROJECT_IS_TOP_LEVEL)
-  return()  # another project takes the client library only
+if(JANGADA_CLIENT_ONLY)
+  return()
 endif()
 
 # Plain files, for the store and for the data folder.

@@ -1,7 +1,7 @@
 // jangada: the command line. Its table of commands, a line for each part of it; each part is in the
 // file of its name (topic_command.cc, ...). The exit code says how it went (exit_code.h).
-#include <absl/synchronization/mutex.h>
-
+#include "base/compat/grpc_log.h"
+#include "base/compat/grpc_process.h"
 #include "base/x509_lifetime.h"
 #include "client/cli/command_line.h"
 #include "client/cli/commands/cert_command.h"
@@ -12,8 +12,8 @@
 
 int main(int argc, char** argv) {
   jangada::x509::KeepOpenSslAtExit();
-  // Debian builds Abseil as for debugging: every lock of gRPC's would enter a graph of all locks.
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  jangada::compat::IgnoreLockOrder();
+  jangada::compat::PrintGrpcErrors();
   using jangada::client::Command;
   Command jangada{.name = "jangada",
                   .about = "The command line of Jangada, a replicated, partitioned log",

@@ -15,6 +15,7 @@
 
 #include "base/host_port.h"
 #include "base/x509.h"
+#include "base/x509_system_trust.h"
 
 namespace jangada::client {
 namespace {
@@ -114,7 +115,7 @@ void Configure(SSL_CTX* context, const TlsSettings& tls) {
       X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
     }
   } else if (tls.enabled) {
-    SSL_CTX_set_default_verify_paths(context);
+    x509::TrustSystemAuthorities(SSL_CTX_get_cert_store(context));
   }
   if (tls.certificate.empty()) return;
   const x509::Certificates chain = *x509::ParseCertificates(tls.certificate, "");

@@ -1,6 +1,8 @@
-# Jangada inside another project (FetchContent, add_subdirectory): the target jangada::client and nothing else. It needs
-# none of the server's libraries, and leaves the build type, the compiler's options and the installation to that project.
+# The client library alone: inside another project (FetchContent, add_subdirectory), or with JANGADA_CLIENT_ONLY to install it.
+# It gives the target jangada::client and nothing else. It needs none of the server's libraries, and leaves the build type and
+# the compiler's options to its user.
 find_package(Threads REQUIRED)
+include(${CMAKE_CURRENT_LIST_DIR}/JangadaGrpc.cmake)
 
 # For that project's shared libraries. The variable holds only in this directory and below.
 if(NOT DEFINED CMAKE_POSITION_INDEPENDENT_CODE)
@@ -27,3 +29,7 @@ target_include_directories(jangada_client SYSTEM INTERFACE ${PROJECT_SOURCE_DIR}
 target_compile_features(jangada_client INTERFACE cxx_std_20)
 add_library(jangada::client ALIAS jangada_client)
 set(JANGADA_PROTO_DIR ${PROJECT_SOURCE_DIR}/proto CACHE INTERNAL "The .proto files of Jangada's API")
+
+if(PROJECT_IS_TOP_LEVEL)
+  include(${CMAKE_CURRENT_LIST_DIR}/JangadaInstallLibrary.cmake)
+endif()

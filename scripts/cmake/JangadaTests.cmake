@@ -19,6 +19,9 @@ else()
   set(JANGADA_SANITIZED 0)
 endif()
 
+set(JANGADA_PYTHON /usr/bin/python3 CACHE FILEPATH "The Python that has pytest and grpcio")
+string(JOIN "," JANGADA_MISSING ${JANGADA_MISSING_LIBRARIES})
+
 add_custom_target(default_tests)
 add_dependencies(default_tests jangada jangada-server)
 
@@ -111,7 +114,7 @@ endfunction()
 
 # jangada_python_test(NAME [FILE f] [BIN folder] [LABELS ...] [LONG]): one ctest entry in which pytest runs FILE, by default
 # NAME.py, with the programs of BIN, by default those of this build. FILE may end in ::Class.
-# A test with the label `downloads` runs in the environment of tests/fixture/python_clients.py, any other in Debian's Python.
+# A test with the label `downloads` runs in the environment of tests/fixture/python_clients.py, any other in JANGADA_PYTHON.
 function(jangada_python_test name)
   cmake_parse_arguments(ARG "LONG" "FILE;BIN" "LABELS" ${ARGN})
   if(NOT ARG_FILE)
@@ -123,14 +126,16 @@ function(jangada_python_test name)
   if(ARG_LONG)
     set(long LONG)
   endif()
-  set(python /usr/bin/python3)
-  if(downloads IN_LIST ARG_LABELS)
+  set(python ${JANGADA_PYTHON})
+  if(browser IN_LIST ARG_LABELS AND EXISTS /usr/bin/python3)
+    set(python /usr/bin/python3)  # Selenium is Debian's
+  elseif(downloads IN_LIST ARG_LABELS)
     set(python ${CMAKE_SOURCE_DIR}/build/tools/python/bin/python3)
   endif()
   # Nothing is captured, so that a test which hangs or crashes has shown its output.
   jangada_command_test(${name} ${long} LABELS ${ARG_LABELS}
     COMMAND env PYTHONPATH=${CMAKE_SOURCE_DIR} JANGADA_BIN=${ARG_BIN} JANGADA_BUILD=${CMAKE_BINARY_DIR}
-      JANGADA_SANITIZED=${JANGADA_SANITIZED} ${python} -m pytest --verbose --capture=no
+      JANGADA_SANITIZED=${JANGADA_SANITIZED} JANGADA_MISSING=${JANGADA_MISSING} ${python} -m pytest --verbose --capture=no
       --junit-xml=${CMAKE_BINARY_DIR}/test-results/${name}.xml ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_FILE})
 endfunction()
 

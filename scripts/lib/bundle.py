@@ -1,6 +1,7 @@
 """What the image and the tarball share: the programs, the libraries that they load, and the notices of those.
 
-The libraries are those of this Debian machine. Standard library only.
+The libraries are those of this Debian machine, and of conda's environment if the programs were built in it. Standard
+library only.
 """
 
 import io
@@ -13,6 +14,8 @@ import tempfile
 import time
 from collections.abc import Iterable
 from typing import NamedTuple
+
+from conda_packages import Package, environment_of
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = ("jangada", "jangada-server")
@@ -27,6 +30,12 @@ Each library's copyright notices and licence are in doc/PACKAGE/copyright of the
 `apt-get source SOURCE=VERSION`. You may replace a shared library with a build of your own.
 
 PACKAGE SOURCE=VERSION
+{packages}"""
+CONDA_NOTICES = """
+The other libraries are as conda-forge builds them. Their licences are in doc/conda-forge/PACKAGE of the folder share.
+Each package's recipe, which conda-forge publishes, names its source code.
+
+PACKAGE VERSION BUILD (LICENCE)
 {packages}"""
 
 
@@ -60,10 +69,10 @@ def archive(entries: dict[str, Entry]) -> bytes:
     return buffer.getvalue()
 
 
-def stripped(program: pathlib.Path) -> Entry:
+def stripped(program: pathlib.Path) -> bytes:
     with tempfile.NamedTemporaryFile() as copy:
         output_of("strip", "-o", copy.name, program)
-        return Entry(pathlib.Path(copy.name).read_bytes(), 0o755)
+        return pathlib.Path(copy.name).read_bytes()
 
 
 def libraries_of(programs: pathlib.Path) -> set[pathlib.Path]:
@@ -71,7 +80,7 @@ def libraries_of(programs: pathlib.Path) -> set[pathlib.Path]:
     listing = output_of("ldd", *(programs / name for name in PROGRAMS))
     if missing := re.search(r"(\S+) => not found", listing):
         raise SystemExit(f"{missing[1]} is not installed; run scripts/setup.sh")
-    return {pathlib.Path(path) for path in re.findall(r"(/\S+) \(0x", listing)}
+    return {pathlib.Path(os.path.normpath(path)) for path in re.findall(r"(/\S+) \(0x", listing)}
 
 
 def packages_of(files: Iterable[pathlib.Path]) -> set[str]:
@@ -86,9 +95,7 @@ def packages_of(files: Iterable[pathlib.Path]) -> set[str]:
     return set(owners.values())
 
 
-def notices(libraries: set[pathlib.Path], share: str) -> dict[str, Entry]:
-    """The notices of these libraries and of those that are compiled in, laid out below `share` as in /usr/share."""
-    packages = packages_of([*libraries, *(pathlib.Path("/usr/include", header) for header in COMPILED_IN)])
+def debian_notices(packages: set[str]) -> dict[str, bytes]:
     table = output_of("dpkg-query", "-W", "--showformat=${Package} ${source:Package}=${source:Version}\n", *packages)
     system = re.findall(r'(?m)^PRETTY_NAME="(.*)"', pathlib.Path("/etc/os-release").read_text())[0]
     files = {"doc/jangada/NOTICES": NOTICES.format(system=system, packages=table).encode()}
@@ -97,4 +104,39 @@ def notices(libraries: set[pathlib.Path], share: str) -> dict[str, Entry]:
         files[name] = pathlib.Path("/usr/share", name).read_bytes()
     for licence in pathlib.Path("/usr/share/common-licenses").iterdir():
         files[f"common-licenses/{licence.name}"] = licence.read_bytes()
-    return {f"{share}/{name}": Entry(content) for name, content in files.items()}
+    return files
+
+
+class Bundle:
+    """The programs of a folder, and all that they load."""
+
+    def __init__(self, programs: pathlib.Path) -> None:
+        self._programs = programs
+        self.libraries = libraries_of(programs)
+        self._environment = environment = environment_of(self.libraries)
+        self.debian_libraries = {path for path in self.libraries if not (environment and environment.holds(path))}
+        headers = [(environment.folder if environment else pathlib.Path("/usr")) / "include" / name
+                   for name in COMPILED_IN]
+        self._debian_packages = packages_of([*self.debian_libraries, *([] if environment else headers)])
+        self.conda_packages: list[Package] = (
+            environment.packages_of([*self.libraries - self.debian_libraries, *headers]) if environment else [])
+
+    def program(self, name: str) -> Entry:
+        return self._executable(stripped(self._programs / name))
+
+    def library(self, path: pathlib.Path) -> Entry:
+        """conda's libraries come with their debugging symbols, Debian's without."""
+        return self._executable(path.read_bytes() if path in self.debian_libraries else stripped(path))
+
+    def _executable(self, content: bytes) -> Entry:
+        return Entry(self._environment.relocated(content) if self._environment else content, 0o755)
+
+    def notices(self, share: str) -> dict[str, Entry]:
+        """Those of the libraries, also of those that are compiled in, laid out below `share` as in /usr/share."""
+        files = debian_notices(self._debian_packages)
+        if self.conda_packages:
+            table = "".join(f"{one.name} {one.version} {one.build} ({one.licence})\n" for one in self.conda_packages)
+            files["doc/jangada/NOTICES"] += CONDA_NOTICES.format(packages=table).encode()
+        for package in self.conda_packages:
+            files |= {f"doc/conda-forge/{package.name}/{name}": text for name, text in package.licence_files().items()}
+        return {f"{share}/{name}": Entry(content) for name, content in files.items()}

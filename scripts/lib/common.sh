@@ -1,9 +1,24 @@
 # What every script here shares: the folder of the checkout, and how to speak and to give up.
-# Sourced, never run. Sets ROOT and PROGRAM, and lets Python find the package `tests`.
+# Sourced, never run. Sets ROOT and PROGRAM, lets Python find the package `tests`, and finds the tools of conda's environment.
 
 ROOT="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
 PROGRAM="$(basename "$0")"
 export PYTHONPATH="$ROOT${PYTHONPATH:+:$PYTHONPATH}"
+
+CONDA_FOLDER="$ROOT/build/conda"
+
+# Prints debian or conda: the libraries that JANGADA_LIBRARIES names, or else those of the last release build.
+current_libraries() { echo "${JANGADA_LIBRARIES:-$(cat "$ROOT/build/release/libraries" 2>/dev/null || echo debian)}"; }
+
+# With conda's libraries, its compiler, Python and tools come first. Call it again after a build, which may choose them.
+find_tools() {
+  PATH="${PATH//"$CONDA_FOLDER/bin:"/}"
+  [[ "$(current_libraries)" != conda ]] || PATH="$CONDA_FOLDER/bin:$PATH"
+}
+find_tools
+
+# Prints the first program on PATH that can make the environment; fails if there is none.
+conda_program() { type -P micromamba || type -P mamba || type -P conda; }
 
 say() { printf '%s: %s\n' "$PROGRAM" "$*"; }
 

@@ -1,6 +1,6 @@
 """Writes Jangada's container image: an OCI image layout in a tar file, which `docker load` reads too.
 
-The image holds the two programs and the shared libraries of this machine that they load, and the public
+The image holds the two programs and the shared libraries that they load, and the public
 certificate authorities: no shell, no package manager, no user root. The same programs, libraries and SOURCE_DATE_EPOCH
 give the same bytes. Standard library only.
 """
@@ -12,21 +12,25 @@ import json
 import pathlib
 import time
 
-from bundle import EPOCH, PROGRAMS, ROOT, Entry, archive, libraries_of, notices, output_of, packages_of, stripped
+from bundle import EPOCH, PROGRAMS, ROOT, Bundle, Entry, archive, output_of, packages_of
 
 USER = 10001  # a number, so that Kubernetes can tell that it is not root
 DATA = "/var/lib/jangada"
 CONFIG = "/etc/jangada/jangada.yaml"
-AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"  # where Debian's libcurl looks when it asks an identity provider
+AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"  # where the programs look first: base/system_authorities.h
+CONDA_RECORDS = "/opt/conda/envs/jangada/conda-meta"
 SECOND_NS = 10**9
 MEDIA_TYPE = "application/vnd.oci.image."
 
 
-def library_layer(programs: pathlib.Path) -> dict[str, Entry]:
+def library_layer(bundle: Bundle) -> dict[str, Entry]:
     """The libraries, with their licences and with the records of their packages, which security scanners read."""
-    libraries = libraries_of(programs)
-    entries = {str(path): Entry(path.read_bytes(), 0o755) for path in libraries} | notices(libraries, "/usr/share")
-    for record in output_of("dpkg-query", "--status", *packages_of(libraries)).strip().split("\n\n"):
+    (libc,) = (path for path in bundle.libraries if path.name.startswith("libc.so"))  # the loader searches its folder
+    entries = {str(path if path in bundle.debian_libraries else libc.parent / path.name): bundle.library(path)
+               for path in bundle.libraries} | bundle.notices("/usr/share")
+    for one in bundle.conda_packages:
+        entries[f"{CONDA_RECORDS}/{one.name}-{one.version}-{one.build}.json"] = Entry(one.record())
+    for record in output_of("dpkg-query", "--status", *packages_of(bundle.debian_libraries)).strip().split("\n\n"):
         package = record.split()[1]
         entries[f"/var/lib/dpkg/status.d/{package}"] = Entry(f"{record}\n".encode())
     entries["/etc/os-release"] = Entry(pathlib.Path("/etc/os-release").read_bytes())
@@ -41,7 +45,7 @@ def public_authorities() -> bytes:
     return b"".join(file.read_bytes().rstrip() + b"\n" for file in files)
 
 
-def jangada_layer(programs: pathlib.Path) -> dict[str, Entry]:
+def jangada_layer(bundle: Bundle) -> dict[str, Entry]:
     entries = {
         CONFIG: Entry((ROOT / "deploy" / "image" / "jangada.yaml").read_bytes()),
         DATA: Entry(mode=0o1777, owner=USER),  # a new volume gets this mode, and any user id may run the node
@@ -50,7 +54,7 @@ def jangada_layer(programs: pathlib.Path) -> dict[str, Entry]:
         "/etc/group": Entry(f"jangada:x:{USER}:\n".encode()),
         "/etc/nsswitch.conf": Entry(b"hosts: files dns\n"),
     }
-    return entries | {f"/usr/bin/{name}": stripped(programs / name) for name in PROGRAMS}
+    return entries | {f"/usr/bin/{name}": bundle.program(name) for name in PROGRAMS}
 
 
 def digest(content: bytes) -> str:
@@ -70,7 +74,8 @@ def as_json(value: object) -> bytes:
 
 
 def image(programs: pathlib.Path, version: str, architecture: str) -> bytes:
-    layers = [archive(library_layer(programs)), archive(jangada_layer(programs))]
+    bundle = Bundle(programs)
+    layers = [archive(library_layer(bundle)), archive(jangada_layer(bundle))]
     packed = [gzip.compress(layer, compresslevel=4, mtime=0) for layer in layers]
     config = as_json({
         "created": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(EPOCH)),

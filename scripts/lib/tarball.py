@@ -15,7 +15,7 @@ import pathlib
 import platform
 import tempfile
 
-from bundle import PROGRAMS, ROOT, Entry, archive, libraries_of, notices, output_of, stripped
+from bundle import PROGRAMS, ROOT, Bundle, Entry, archive, output_of, stripped
 
 INSTALLED = "/opt/jangada"  # where the unit and the configuration expect the folder
 DEPLOY = ROOT / "deploy"
@@ -26,15 +26,15 @@ def launcher(program: str) -> Entry:
         built = pathlib.Path(folder, program)
         output_of("c++", "-std=c++20", "-Os", "-Wall", "-Werror", "-static-pie", "-fPIE", "-Wl,--gc-sections",
                   f'-DJANGADA_PROGRAM="{program}"', "-o", built, DEPLOY / "tarball" / "launcher.cc")
-        return stripped(built)
+        return Entry(stripped(built), 0o755)
 
 
-def code(programs: pathlib.Path, libraries: set[pathlib.Path]) -> dict[str, Entry]:
-    entries = {f"lib/{path.name}": Entry(path.read_bytes(), 0o755) for path in libraries}
-    (loader,) = {path.name for path in libraries if path.name.startswith("ld-linux")}
+def code(bundle: Bundle) -> dict[str, Entry]:
+    entries = {f"lib/{path.name}": bundle.library(path) for path in bundle.libraries}
+    (loader,) = {path.name for path in bundle.libraries if path.name.startswith("ld-linux")}
     for name in PROGRAMS:
         entries[f"bin/{name}"] = launcher(name)
-        entries[f"libexec/{name}"] = stripped(programs / name)
+        entries[f"libexec/{name}"] = bundle.program(name)
         entries[f"libexec/loader/{name}"] = Entry(link=f"../../lib/{loader}")
     # `jangada node` and `jangada dev` look for the server beside /proc/self/exe, which is the loader.
     entries["lib/jangada-server"] = Entry(link="../bin/jangada-server")
@@ -61,8 +61,8 @@ def main() -> None:
     options = parser.parse_args()
     programs = options.programs.resolve()
     top = "jangada-" + output_of(programs / "jangada-server", "--version").split()[0]
-    libraries = libraries_of(programs)
-    entries = code(programs, libraries) | shared_files(programs) | notices(libraries, "share")
+    bundle = Bundle(programs)
+    entries = code(bundle) | shared_files(programs) | bundle.notices("share")
     content = archive({f"{top}/{path}": entry for path, entry in entries.items()})
     file = options.output / f"{top}-linux-{platform.machine()}.tar.gz"
     file.write_bytes(gzip.compress(content, compresslevel=4, mtime=0))

@@ -11,14 +11,15 @@ find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 jangada_library(jangada_console_access COLD SOURCES access.cc PUBLIC jangada_base PRIVATE OpenSSL::Crypto jangada_log)
 
 # What runs in the decoder process.
-find_package(PkgConfig REQUIRED)
-find_package(Protobuf REQUIRED)
 find_package(nlohmann_json REQUIRED)
-pkg_check_modules(JANGADA_AVRO REQUIRED IMPORTED_TARGET GLOBAL avro-c)
+if(TARGET jangada_avro)
+  set(avro_sources decoder/avro_logical_types.cc decoder/avro_reader.cc decoder/avro_schema.cc)
+else()
+  set(avro_sources decoder/without_avro.cc)
+endif()
 jangada_library(jangada_console_decoder COLD
-  SOURCES decoder/avro_logical_types.cc decoder/avro_reader.cc decoder/avro_schema.cc decoder/decoder_main.cc
-    decoder/json_writer.cc decoder/protobuf_numbers.cc decoder/protobuf_reader.cc
-  PRIVATE jangada_base fmt::fmt nlohmann_json::nlohmann_json protobuf::libprotobuf PkgConfig::JANGADA_AVRO)
+  SOURCES ${avro_sources} decoder/decoder_main.cc decoder/json_writer.cc decoder/protobuf_numbers.cc decoder/protobuf_reader.cc
+  PRIVATE jangada_base protobuf::libprotobuf fmt::fmt nlohmann_json::nlohmann_json $<TARGET_NAME_IF_EXISTS:jangada_avro>)
 
 # The parts of the sign-in through an identity provider that need no gRPC.
 jangada_library(jangada_console_sessions COLD

@@ -10,7 +10,7 @@ jangada_library(jangada_tls
   PUBLIC jangada_x509 OpenSSL::SSL
   PRIVATE jangada_log jangada_thread_executor)
 jangada_library(jangada_grpc_tls
-  SOURCES grpc_port.cc grpc_tls.cc
+  SOURCES grpc_log.cc grpc_port.cc grpc_tls.cc
   PUBLIC jangada_net jangada_tls
-  PRIVATE jangada_proto jangada_log
+  PRIVATE jangada_abseil jangada_proto jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -18,14 +18,16 @@ jangada_library(jangada_node COLD
   PUBLIC jangada_node_bucket jangada_node_services
   PRIVATE jangada_cleaner jangada_commit jangada_console jangada_grpc jangada_grpc_tls jangada_http jangada_kafka jangada_log_level jangada_messages jangada_monitoring jangada_quotas jangada_security jangada_threads jangada_peer jangada_log)
 
-jangada_library(jangada_service_manager COLD SOURCES process/service_manager.cc PUBLIC jangada_node PRIVATE jangada_log systemd)
+jangada_library(jangada_service_manager COLD SOURCES process/service_manager.cc PUBLIC jangada_node PRIVATE jangada_log)
 jangada_library(jangada_async_logger SOURCES process/async_logger.cc PUBLIC spdlog::spdlog)
 
 # The semaphore under Abseil's waits: nothing of ours calls it, and libabsl_synchronization must find it.
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(JANGADA_ABSL_SYNC REQUIRED IMPORTED_TARGET GLOBAL absl_synchronization)
-add_library(jangada_monotonic_waits OBJECT process/monotonic_waits.cc)
-target_link_libraries(jangada_monotonic_waits PRIVATE jangada_options PkgConfig::JANGADA_ABSL_SYNC)
-target_link_options(jangada_monotonic_waits INTERFACE "LINKER:--export-dynamic-symbol=AbslInternalPerThreadSem*")
+add_library(jangada_monotonic_waits INTERFACE)
+if(JANGADA_REPLACE_ABSEIL_SEMAPHORE)
+  add_library(jangada_abseil_semaphore OBJECT process/monotonic_waits.cc)
+  target_link_libraries(jangada_abseil_semaphore PRIVATE jangada_options jangada_abseil)
+  target_link_libraries(jangada_monotonic_waits INTERFACE $<TARGET_OBJECTS:jangada_abseil_semaphore> jangada_abseil)
+  target_link_options(jangada_monotonic_waits INTERFACE "LINKER:--export-dynamic-symbol=AbslInternalPerThreadSem*")
+endif()
 # sim_canary replaces this file: tests/sim/CMakeLists.txt.
 set_source_files_properties(peers/peer_directory.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

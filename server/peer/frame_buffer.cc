@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "server/peer/append_frame.h"
 
 namespace jangada::server {
@@ -49,7 +50,8 @@ grpc::ByteBuffer ToBuffer(const std::vector<Outgoing>& batch) {
 
 grpc::ByteBuffer ToBuffer(const google::protobuf::MessageLite& message) {
   grpc::Slice slice(message.ByteSizeLong());
-  message.SerializeWithCachedSizesToArray(const_cast<uint8_t*>(slice.begin()));
+  CHECK(message.SerializeWithCachedSizesToArray(const_cast<uint8_t*>(slice.begin())) ==
+        slice.end());
   return grpc::ByteBuffer(&slice, 1);
 }
 

@@ -1,6 +1,6 @@
 #include "server/peer/peer_context.h"
 
-#include <grpc/impl/codegen/grpc_types.h>
+#include <grpc/grpc.h>
 
 #include <string>
 #include <utility>

@@ -8,7 +8,7 @@
 
 // ChannelArguments::SetSocketMutator is public, but gRPC does not install the header that defines
 // its argument (src/core/lib/iomgr/socket_mutator.h). These declarations have its layout in
-// the version of scripts/cmake/JangadaCheckedLibraries.cmake. No channel argument sets the option.
+// gRPC 1.51, the only version for which this file is compiled. No channel argument sets the option.
 struct grpc_socket_mutator_vtable {
   bool (*on_socket)(int fd, grpc_socket_mutator*);
   int (*compare)(grpc_socket_mutator*, grpc_socket_mutator*);

@@ -9,7 +9,8 @@ namespace jangada::server {
 
 inline constexpr int kMaxUnsentBytes = 128 << 10;
 
-/// The channel's sockets take no more while kMaxUnsentBytes wait in them (TCP_NOTSENT_LOWAT).
+/// The channel's sockets take no more while kMaxUnsentBytes wait in them (TCP_NOTSENT_LOWAT). Only
+/// with gRPC 1.51; with later versions net.ipv4.tcp_notsent_lowat applies.
 void LimitUnsentBytes(grpc::ChannelArguments* arguments);
 
 }  // namespace jangada::server

@@ -23,7 +23,7 @@ void EncodePosition(const raft::Position& position, v1::PeerPosition* out) {
 template <class T>
 void SetLast(google::protobuf::RepeatedField<T>* list, int size, T value) {
   if (value == T{}) return;
-  list->Resize(size - 1, T{});
+  while (list->size() < size - 1) list->Add(T{});
   list->Add(value);
 }
 

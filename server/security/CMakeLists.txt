@@ -10,12 +10,15 @@ jangada_library(jangada_authentication
   PRIVATE OpenSSL::Crypto re2)
 
 # Tokens of identity providers.
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose)
+if(TARGET jangada_cjose)
+  jangada_library(jangada_signature_key SOURCES oidc/cjose_key.cc PUBLIC jangada_base PRIVATE OpenSSL::Crypto jangada_cjose)
+else()
+  jangada_library(jangada_signature_key SOURCES oidc/without_cjose.cc PUBLIC jangada_base)
+endif()
 jangada_library(jangada_oidc
   SOURCES oidc/grant_cache.cc oidc/key_keeper.cc oidc/key_set.cc oidc/key_source.cc oidc/token_names.cc oidc/verifier.cc
-  PUBLIC jangada_security_state jangada_thread_executor
-  PRIVATE jangada_log jangada_oauth nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::CJOSE)
+  PUBLIC jangada_security_state jangada_signature_key jangada_thread_executor
+  PRIVATE jangada_log jangada_oauth nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
 # What the APIs use: see security.h.
 jangada_library(jangada_security

@@ -5,6 +5,7 @@ Needs root and nftables; everything is gone with `close`.
 
 import itertools
 import os
+import shutil
 import subprocess
 import threading
 
@@ -38,6 +39,8 @@ def enter(space):
 
 
 def can_make_namespaces():
+    if not shutil.which("ip"):
+        return False
     name = f"jangada-probe{os.getpid()}"
     made = subprocess.run(["ip", "netns", "add", name], capture_output=True).returncode == 0
     subprocess.run(["ip", "netns", "del", name], capture_output=True)

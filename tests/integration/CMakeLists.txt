@@ -20,8 +20,8 @@ jangada_python_test(transactions_integration_test FILE transactions_test.py LABE
 jangada_python_test(cut_links_test LABELS integration downloads)
 jangada_python_test(dev_test FILE dev_test.py::LifeTest LABELS integration)
 jangada_python_test(balance_drain_test FILE balance_test.py::DrainTest LABELS integration)
-foreach(test access_control cluster_config cut_off erase kafka_listeners nearest_replica quota released_bucket shard_threads status
-    tls_ports trash upgrade)
+foreach(test access_control cluster_config cut_off erase kafka_listeners libraries nearest_replica quota released_bucket
+    shard_threads status tls_ports trash upgrade)
   jangada_python_test(${test}_test LABELS integration)
 endforeach()
 

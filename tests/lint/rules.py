@@ -47,12 +47,14 @@ HIDDEN = {
     "server/monitoring/http_server": ["raft/", "storage/", "server/cluster/", "server/broker/", "server/kafka/", "server/grpc/"],
 }
 
+COMPAT = "base/compat/"  # what differs between the versions of a library
+LIBRARIES = "server/node/process/libraries.cc"
 # Third parties live behind walls: header prefix -> who may include it.
 WALLS = {
-    "rocksdb/": ["storage/rocks/"],
-    "grpc": ["server/net/grpc_", "server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
+    "rocksdb/": [COMPAT, "storage/rocks/", LIBRARIES],
+    "grpc": [COMPAT, LIBRARIES, "server/net/grpc_", "server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
     "avro": ["server/console/decoder/"],
-    "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/console/decoder/",
+    "google/protobuf": [COMPAT, "server/grpc/", "server/console/json_api.cc", "server/console/decoder/",
                         "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
@@ -64,17 +66,16 @@ WALLS = {
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc", "client/mirror/name_pattern.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
-                 "server/security/crypto.cc", "server/security/oidc/key_set.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc",
+                 "server/security/crypto.cc", "server/security/oidc/cjose_key.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc",
                  "client/cli/login/pkce.cc", "storage/objects/s3_signer.cc", "client/mirror/source/key_stores.cc", "client/mirror/source/socket.cc"],
-    "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
+    "absl/": [COMPAT, "server/node/process/monotonic_waits"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
-    "systemd/": ["server/node/process/service_manager.cc"],
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],
     "nlohmann/": ["base/oauth.cc", "storage/objects/s3_documents.cc", "client/", "server/"],
     "curl/": ["base/curl.h", "base/http_client.cc", "storage/objects/http_loop.cc"],
     "pugixml": ["storage/objects/s3_documents.cc"],
-    "cjose/": ["server/security/oidc/key_set.cc"],
+    "cjose/": ["server/security/oidc/cjose_key.cc"],
     "zstd": [RECORD_BATCH], "lz4": [RECORD_BATCH], "snappy": [RECORD_BATCH], "zlib": [RECORD_BATCH, "client/producer/partitioner.cc"],
 }
 

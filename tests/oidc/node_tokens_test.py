@@ -25,6 +25,7 @@ from jangada.v1 import (
 )
 
 from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.fixture.features import needs_cjose, needs_programs
 from tests.fixture.identity_provider import IdentityProvider, base64url, signing_input
 from tests.fixture.local_cluster import wait_until
 from tests.oidc.token_clients import PATIENCE, KafkaConnection, Stream, bearer, open_channel, outcome, who_am_i
@@ -217,6 +218,8 @@ class TokensTest(unittest.TestCase):
 class PlaintextTest(unittest.TestCase):
     ADDRESS = "192.0.2.1"
 
+    @needs_programs("ip")
+    @needs_cjose
     def test_a_token_crosses_no_network_without_tls(self):
         script = f'ip link set lo up && ip address add {self.ADDRESS}/32 dev lo && exec "$@"'
         subprocess.run(["unshare", "--map-root-user", "--net", "sh", "-c", script, "sh", sys.executable, __file__,

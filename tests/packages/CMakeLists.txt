@@ -2,6 +2,7 @@
 jangada_python_test(join_test LABELS packages extended)
 jangada_python_test(service_manager_test LABELS packages extended)
 if(NOT JANGADA_SANITIZED)
+  jangada_python_test(authorities_test LABELS packages extended)
   jangada_python_test(contents_test LABELS packages extended)
 
   # The installed Python package.

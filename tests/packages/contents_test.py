@@ -11,6 +11,7 @@ import tarfile
 import tempfile
 import unittest
 
+from tests.fixture.features import WITH_CONDA, needs_debian, needs_debians_libraries
 from tests.packages import dockerfile
 from tests.packages.support import BIN, ROOT, Cluster, run, write_fetching_project
 from tests.server.console.console_client import Client
@@ -23,23 +24,34 @@ def files_of(folder: pathlib.Path) -> dict[pathlib.Path, tuple[int, int, bytes]]
             for path in folder.rglob("*")}
 
 
+@needs_debian
 class ContentsTest(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def check_notices(self, share: pathlib.Path) -> None:
-        listed = re.findall(r"(?m)^([a-z]\S+) \S+=\S+$", (share / "doc" / "jangada" / "NOTICES").read_text())
-        for library in ("libc6", "librocksdb", "libgrpc", "libssl", "libcurl", "libboost", "libcli11", "nlohmann-json"):
-            self.assertTrue(any(package.startswith(library) for package in listed), library)
+        notices = (share / "doc" / "jangada" / "NOTICES").read_text()
+        listed = re.findall(r"(?m)^([a-z]\S+) \S+=\S+$", notices)
+        from_conda = re.findall(r"(?m)^([a-z]\S+) \S+ \S+ \(.+\)$", notices)
+        self.assertEqual(bool(from_conda), WITH_CONDA)
+        for library in ("libc6", "rocksdb", "libgrpc", "ssl", "libcurl", "libboost", "cli11", "nlohmann"):
+            self.assertTrue(any(library in package for package in listed + from_conda), library)
+        for package in from_conda:
+            self.assertTrue(any((share / "doc" / "conda-forge" / package).rglob("*")), package)
         for package in listed:
             self.assertIn(b"copyright", (share / "doc" / package / "copyright").read_bytes().lower(), package)
         self.assertIn("Apache License", (share / "common-licenses" / "Apache-2.0").read_text())
+
+    def check_that_no_file_names_the_environment(self, folder: pathlib.Path) -> None:
+        environment = bytes(ROOT / "build" / "conda")
+        self.assertEqual([file for file in folder.rglob("*") if file.is_file() and environment in file.read_bytes()], [])
 
     def test_the_tarball_runs_from_any_folder_and_through_a_link_with_its_own_libraries(self) -> None:
         run(sys.executable, ROOT / "scripts" / "lib" / "tarball.py", BIN, self.folder)
         run("tar", "-xf", *self.folder.glob("*.tar.gz"), "-C", self.folder)
         top = next(self.folder.glob("*/bin")).parent.rename(self.folder.resolve() / "a b:c;ç")
         self.check_notices(top / "share")
+        self.check_that_no_file_names_the_environment(top)
         index = top / "share/doc/jangada/docs/README.md"
         pages = set(re.findall(r"\]\((\S+\.md)\)", index.read_text())) - {"examples/README.md"}
         self.assertGreater(len(pages), 40)
@@ -64,6 +76,7 @@ class ContentsTest(unittest.TestCase):
         self.assertRaisesRegex(AssertionError, "(?s)exit 127.*link to it", run,
                                shutil.copy(top / "bin" / "jangada", self.folder / "links" / "copy"))
 
+    @needs_debians_libraries
     def test_the_debian_packages_have_their_files_where_the_system_looks(self) -> None:
         run("cpack", "--config", BIN.parent / "CPackConfig.cmake", "-B", self.folder,  # without the slow steps
             "-D", "CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS=OFF", "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=none")
@@ -95,17 +108,21 @@ class ContentsTest(unittest.TestCase):
             with tarfile.open(fileobj=io.BytesIO(blob(layer))) as tar:
                 tar.extractall(root)
         self.check_notices(root / "usr" / "share")
+        self.check_that_no_file_names_the_environment(root)
         self.assertGreater((root / "etc/ssl/certs/ca-certificates.crt").read_text().count("BEGIN CERTIFICATE"), 50)
         config = json.loads(blob(manifest["config"]))["config"]
         self.assertEqual(config["User"], "10001:10001")
         self.assertNotIn(":0:", (root / "etc" / "passwd").read_text())
         command = [f"{root}{word}" if word.startswith("/") else word for word in config["Entrypoint"]]
-        for library in re.findall(r"(/\S+) \(0x", run("ldd", command[0])):
-            self.assertTrue(pathlib.Path(f"{root}{library}").is_file(), library)
+        (libc,) = root.rglob("libc.so.6")
+        inside = ["env", f"LD_LIBRARY_PATH={libc.parent}"]
+        for library in re.findall(r"=> (\S+)", run(*inside, "ldd", command[0])):
+            self.assertTrue(library.startswith(f"{root}/"), library)
+        command = [*inside, *command]
         self.assertRaisesRegex(AssertionError, "open to other machines", run, *command, "--print-config")
         self.assertIn("data_dir: /var/lib/jangada\n", run(*command, "--set=allow_anonymous=true", "--print-config"))
         self.assertEqual((root / "tmp").stat().st_mode, (root / "var/lib/jangada").stat().st_mode)  # for any user
-        run(root / "usr/bin/jangada", "dev", "--", "true")
+        run(*inside, root / "usr/bin/jangada", "dev", "--", "true")
 
         # The Dockerfile gives the same image.
         layers = self.folder / "layers"

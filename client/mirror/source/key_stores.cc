@@ -11,6 +11,7 @@
 
 #include "base/coding.h"
 #include "base/invalid.h"
+#include "base/x509_system_trust.h"
 
 namespace jangada::client::mirror {
 namespace {
@@ -171,7 +172,7 @@ Result<std::shared_ptr<ssl_ctx_st>> MakeSourceTls(const Properties& properties) 
   X509_STORE_set_flags(authorities, X509_V_FLAG_PARTIAL_CHAIN);  // as Java: each one is an anchor
   for (const x509::Certificate& one : trusted.certificates)
     X509_STORE_add_cert(authorities, one.get());
-  if (trusted.certificates.empty()) SSL_CTX_set_default_verify_paths(context.get());
+  if (trusted.certificates.empty()) x509::TrustSystemAuthorities(authorities);
   TRY(UseClientCertificate(properties, context.get()));
   ERR_clear_error();
   return context;

@@ -59,7 +59,7 @@ grpc::Status WithDetail(grpc::StatusCode code, const v1::ErrorDetail& detail) {
   v1::RpcStatus rich;
   rich.set_code(code);
   rich.set_message(detail.message());
-  rich.add_details()->PackFrom(detail);
+  CHECK(rich.add_details()->PackFrom(detail));
   return grpc::Status(code, detail.message(), rich.SerializeAsString());
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/forwarding/forward.h"
 
@@ -64,7 +65,7 @@ Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response, int64_t
 
 Error ErrorFromDetail(const v1::ErrorDetail& detail) {
   v1::RpcStatus rich;
-  rich.add_details()->PackFrom(detail);
+  CHECK(rich.add_details()->PackFrom(detail));
   return ErrorFrom(
       grpc::Status(grpc::StatusCode::UNKNOWN, detail.message(), rich.SerializeAsString()));
 }

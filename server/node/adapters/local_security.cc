@@ -14,6 +14,7 @@
 #include "server/net/tls_context.h"
 #include "server/node/process/allowance.h"
 #include "server/security/crypto.h"
+#include "server/security/oidc/signature_key.h"
 #include "server/security/security_state.h"
 #include "server/security/worker_pool.h"
 
@@ -105,6 +106,7 @@ void DeleteMatches(Security& security, LocalBroker& broker, const Caller& caller
 }  // namespace
 
 Result<std::unique_ptr<Security>> OpenSecurity(const Config& config) {
+  if (!config.oidc.issuer.empty()) TRY(security::oidc::CheckSignatureSupport());
   const Config::Security& options = config.security;
   if (options.authentication) CloseToOtherAccounts(config.data_dir);
   std::string audit_file = options.audit_file;

@@ -3,12 +3,11 @@
 // no deadline passes, no connection is made again. Abseil lets a program bring its own semaphore
 // (absl/synchronization/internal/per_thread_sem.h), and this is it: the wait's length is taken
 // once, when it begins. Any thread. Linked into the server alone; a library must not do this to
-// others.
+// others. Compiled for gRPC 1.51 only: the timers of today's wait on the monotonic clock.
 #include <absl/base/internal/thread_identity.h>
 #include <absl/synchronization/internal/create_thread_identity.h>
 #include <absl/synchronization/internal/kernel_timeout.h>
 #include <absl/synchronization/internal/per_thread_sem.h>
-#include <absl/synchronization/mutex.h>
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -72,13 +71,6 @@ bool SleepUntil(std::atomic<int32_t>& semaphore, const timespec* deadline) {
               FUTEX_WAIT_BITSET | FUTEX_PRIVATE_FLAG, 0, deadline, nullptr, FUTEX_BITSET_MATCH_ANY);
   return woken == 0 || errno != ETIMEDOUT;
 }
-
-/// Debian builds Abseil as for debugging: every lock of gRPC's then enters a graph of all locks,
-/// under one lock of its own, and an order that differs ends the process.
-[[maybe_unused]] const bool kNoDeadlockDetection = [] {
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-  return true;
-}();
 
 }  // namespace
 

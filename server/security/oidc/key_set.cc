@@ -1,14 +1,12 @@
 #include "server/security/oidc/key_set.h"
 
-#include <cjose/cjose.h>
-#include <openssl/err.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "base/invalid.h"
 #include "server/security/oidc/json_fields.h"
+#include "server/security/oidc/signature_key.h"
 
 namespace jangada::server::security::oidc {
 namespace {
@@ -30,11 +28,6 @@ constexpr auto kAlgorithms = std::to_array<Algorithm>({{"RS256", ""},
                                                        {"ES256", "P-256"},
                                                        {"ES384", "P-384"},
                                                        {"ES512", "P-521"}});
-
-struct Release {
-  void operator()(cjose_jwk_t* key) const { cjose_jwk_release(key); }
-  void operator()(cjose_jws_t* token) const { cjose_jws_release(token); }
-};
 
 /// cjose ends the process by an assertion where padding follows a lone letter, as in "A===". So it
 /// is given only letters of Base64 that make whole bytes, with or without their padding.
@@ -61,7 +54,7 @@ struct PublicKey::Parts {
   std::string algorithm;  // empty: any that fits; Entra's keys name none
   std::string curve;      // empty: RSA
   std::string text;
-  std::unique_ptr<cjose_jwk_t, Release> key;
+  std::unique_ptr<SignatureKey> key;
 };
 
 namespace {
@@ -84,11 +77,9 @@ std::unique_ptr<PublicKey::Parts> ReadKey(const Json& given) {
   auto parts = std::make_unique<PublicKey::Parts>(PublicKey::Parts{
       TextIn(kept, "kid"), TextIn(kept, "alg"), TextIn(kept, "crv"), kept.dump(), nullptr});
   if (!parts->algorithm.empty() && !IsAcceptedAlgorithm(parts->algorithm)) return nullptr;
-  cjose_err error{};
-  parts->key.reset(cjose_jwk_import(parts->text.data(), parts->text.size(), &error));
-  ERR_clear_error();
+  parts->key = ImportSignatureKey(parts->text);
   if (!parts->key) return nullptr;
-  const size_t bits = cjose_jwk_get_keysize(parts->key.get(), &error);
+  const size_t bits = parts->key->bits();
   return is_rsa && (bits < kMinRsaBits || bits > kMaxRsaBits) ? nullptr : std::move(parts);
 }
 
@@ -116,12 +107,7 @@ bool PublicKey::HasSigned(std::string_view token) const {
     if (!IsSafeToDecode(token.substr(begin, end - begin))) return false;
     begin = end + 1;
   }
-  cjose_err error{};
-  const std::unique_ptr<cjose_jws_t, Release> read(
-      cjose_jws_import(token.data(), token.size(), &error));
-  const bool has_signed = read && cjose_jws_verify(read.get(), parts_->key.get(), &error);
-  ERR_clear_error();  // the next TLS handshake on this thread would take them for its own
-  return has_signed;
+  return parts_->key->HasSigned(token);
 }
 
 Result<KeySet> ReadKeySet(const std::string& json, const KeySet& earlier) {

@@ -1,7 +1,7 @@
 // PaceLimiter: makes RocksDB's background writes keep a pace. Each request takes its turn on a time
-// line and sleeps until its own is over, so nobody waits to be woken by another thread: RocksDB's
-// own limiter (7.8.3) can leave a request asleep for ever, and with it every write of the node
-// (facebook/rocksdb#11742). Any thread.
+// line and sleeps until its own is over, so nobody waits to be woken by another thread. RocksDB's
+// own limiter waits on the wall clock, which may be set back, and that of 7.8 can leave a request
+// asleep for ever (facebook/rocksdb#11742). Either would stall every write of the node. Any thread.
 #pragma once
 
 #include <rocksdb/rate_limiter.h>

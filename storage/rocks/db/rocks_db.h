@@ -34,9 +34,8 @@ struct RocksDb {
   /// In the database's folder, so that both are moved aside in one step. Format 1 has no files.
   std::shared_ptr<SegmentFiles> segments;
   SegmentOptions segment_options;
-  /// A write met an I/O error. Debian's librocksdb is built with assertions, and one of them ends
-  /// the process when a log file that met an error is closed: so the database is then left open
-  /// until the process ends, as it is to.
+  /// A write met an I/O error. With a RocksDB that cannot close the database then
+  /// (base/compat/rocksdb.h), it is left open until the process ends, as it is to.
   bool abandoned = false;
   /// Set whenever RocksDB has written tables, and so its MANIFEST.
   std::shared_ptr<std::atomic<bool>> manifest_grew = std::make_shared<std::atomic<bool>>(true);

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
+from tests.fixture.features import needs_programs
 from tests.fixture.local_cluster import BIN, ROOT, Cluster
 from tests.fixture.namespaces import run_this_test_within
 from tests.server.console.console_client import Client, encoded
@@ -100,6 +101,7 @@ class NodeTest(unittest.TestCase):
         requests = (("/", None), ("/api/v1/Admin/ListTopics", "{}"), ("/healthz", None), ("/metrics", None))
         return [client.send(path, body).status for path, body in requests]
 
+    @needs_programs("ip")
     def test_beyond_loopback_the_console_needs_a_password(self) -> None:
         if "JANGADA_OWN_NETWORK" not in os.environ:  # the node is to listen at every address, so it gets a namespace
             unshare = ["unshare", "--net", *(["--map-root-user"] if os.geteuid() else [])]

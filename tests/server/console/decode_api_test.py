@@ -12,6 +12,7 @@ import tempfile
 import unittest
 from typing import Any
 
+from tests.fixture.features import MISSING
 from tests.fixture.local_cluster import Cluster, wait_until
 from tests.server.console import registry_records as registry
 from tests.server.console.console_client import Client, encoded
@@ -52,6 +53,8 @@ class DecodeApiTest(unittest.TestCase):
         return [result.get("json") or f"error: {result['error']}" for result in results]
 
     def avro(self, schema: Any, *values: bytes, references: tuple[Any, ...] = ()) -> list[str]:
+        if "avro" in MISSING:
+            self.skipTest("this build lacks Avro's C library")
         sources = [{"name": "", "text": json.dumps(one)} for one in (*references, schema)]
         return self.decode({"format": "AVRO", "sources": sources}, values)
 
@@ -61,6 +64,10 @@ class DecodeApiTest(unittest.TestCase):
 
     def by_numbers(self, *values: bytes) -> list[str]:
         return self.decode({"format": "FIELD_NUMBERS"}, values)
+
+    def test_avro_is_decoded_or_the_build_says_that_it_cannot(self) -> None:
+        (text,) = self.decode({"format": "AVRO", "sources": [{"name": "", "text": '"int"'}]}, (b"\x02",))
+        self.assertRegex(text, "built without Avro" if "avro" in MISSING else "^1$")
 
     def test_avro_scalars_and_logical_types_keep_every_digit(self) -> None:
         def logical(type_: str, name: str, **more: int) -> dict[str, Any]:

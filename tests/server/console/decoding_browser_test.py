@@ -9,6 +9,7 @@ from selenium.webdriver.common.keys import Keys
 
 from tests.fixture.closed_cluster import ClosedCluster, Identity
 from tests.fixture.local_cluster import wait_until
+from tests.fixture.features import needs_avro
 from tests.server.console import registry_records as registry
 from tests.server.console.browser import Browser
 from tests.server.console.console_client import Client, encoded
@@ -68,6 +69,7 @@ class DecodingConsoleTest(unittest.TestCase):
         self.page.fill("Search", text)
         self.page.press("Show")
 
+    @needs_avro
     def test_what_the_serializers_wrote_is_read_and_searched(self) -> None:
         page = self.page
         self.topic("orders", {"key": encoded(registry.AVRO_KEY), "value": encoded(registry.AVRO_VALUE)},

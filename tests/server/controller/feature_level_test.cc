@@ -55,7 +55,7 @@ TEST(FeatureLevel, EveryFieldThatCameLaterHasOne) {
   const FileDescriptor& file = *v1::controller::Command::descriptor()->file();
   for (int i = 0; i < file.message_type_count(); ++i) {
     const Descriptor& message = *file.message_type(i);
-    const auto first = FirstFields().find(message.name());
+    const auto first = FirstFields().find(std::string(message.name()));
     ASSERT_NE(first, FirstFields().end()) << "add the new message " << message.name() << " above";
     for (int j = 0; j < message.field_count(); ++j) {
       const FieldDescriptor& field = *message.field(j);

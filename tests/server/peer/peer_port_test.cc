@@ -20,6 +20,7 @@ namespace {
 using std::chrono::milliseconds;
 
 TEST(PeerPort, BulkConnectionsLeaveLittleUnsentInTheKernel) {
+  if (!grpc::Version().starts_with("1.51.")) GTEST_SKIP() << "needs gRPC 1.51";
   TestNode a(1), b(2);
   ConnectAll({&a, &b});
   EXPECT_TRUE(Eventually([] {

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "base/coding.h"
+#include "base/compat/rocksdb.h"
 #include "base/crc32c.h"
 #include "storage/rocks/db/rocks_db.h"
 #include "storage/rocks/db/rows.h"
@@ -110,12 +111,13 @@ TEST_F(RocksKnown, AnotherColumnFamilyIsRefused) {
     families.emplace_back(name, rocksdb::ColumnFamilyOptions());
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* db = nullptr;
-  ASSERT_TRUE(rocksdb::DB::Open(old, database().string(), families, &handles, &db).ok());
+  compat::OpenedRocksDb opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(old, database().string(), families, &handles, &opened).ok());
+  std::unique_ptr<rocksdb::DB> db = compat::Own(opened);
   handles.push_back(nullptr);
   ASSERT_TRUE(db->CreateColumnFamily({}, "transactions", &handles.back()).ok());
   for (auto* handle : handles) db->DestroyColumnFamilyHandle(handle);
-  delete db;
+  db.reset();
   ExpectRefusedAndUnchanged();
 }
 

@@ -38,7 +38,7 @@ TEST_F(CallMeterTest, EveryMethodOfEveryServiceHasARuleAndIsCounted) {
     for (int i = 0; i < service->method_count(); ++i) {
       const auto* method = service->method(i);
       EXPECT_EQ(grpc_api::RuleOf(method->input_type()).method, method);
-      described.push_back(service->name() + "/" + method->name());
+      described.push_back(std::string(service->name()) + "/" + std::string(method->name()));
     }
   }
   for (const MethodStats& stats : node_.server->stats().methods) {

@@ -12,6 +12,8 @@
 #include <string>
 #include <thread>
 
+#include "base/compat/grpc_process.h"
+
 namespace jangada::server {
 namespace {
 
@@ -58,6 +60,7 @@ TEST(MonotonicWaitsTest, AWaitOfAbseilNeverStandsOnTheWallClock) {
 }
 
 TEST(MonotonicWaitsTest, LocksTakenInAnotherOrderEndNoNode) {
+  compat::IgnoreLockOrder();
   absl::Mutex first, second;
   {
     const absl::MutexLock outer(&first), inner(&second);
