@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "base/monotonic_wait.h"
+
 namespace jangada {
 namespace {
 
@@ -36,7 +38,8 @@ void PostWindow::AwaitRoom() {
 
 void PostWindow::AwaitEmpty() {
   std::unique_lock lock(mutex_);
-  if (empty_.wait_for(lock, std::chrono::seconds(1), [this] { return tasks_ == 0; })) return;
+  if (MonotonicWaitFor(empty_, lock, std::chrono::seconds(1), [this] { return tasks_ == 0; }))
+    return;
   ++round_;
   tasks_ = 0;
 }

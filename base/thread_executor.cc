@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/monotonic_wait.h"
 #include "base/turns.h"
 
 namespace jangada {
@@ -51,7 +52,7 @@ bool ThreadExecutor::Impl::TakePosted(bool is_more, std::deque<Callback<>>* task
     // The next turn comes at once.
   } else if (due_us) {
     const auto due = std::chrono::steady_clock::time_point(std::chrono::microseconds(*due_us));
-    wake.wait_until(lock, due, ready);
+    MonotonicWaitUntil(wake, lock, due, ready);
   } else {
     wake.wait(lock, ready);
   }

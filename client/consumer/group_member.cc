@@ -8,6 +8,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/monotonic_wait.h"
 #include "client/consumer/join_stream.h"
 #include "client/routing/ask.h"
 #include "client/wire/conversions.h"
@@ -71,15 +72,15 @@ class GroupMember::Impl {
       std::unique_lock lock(mutex_);
       Leave();
       const auto has_left = [this] { return stream_ == nullptr; };
-      if (!changed_.wait_until(lock, After(kLeaveMs), has_left)) stream_->Cancel();
+      if (!MonotonicWaitUntil(changed_, lock, After(kLeaveMs), has_left)) stream_->Cancel();
     }
     thread_.join();
   }
 
   Result<Membership> Await(uint64_t version, int64_t timeout_ms) {
     std::unique_lock lock(mutex_);
-    changed_.wait_until(lock, After(timeout_ms),
-                        [&] { return membership_.version != version || !ended_.ok(); });
+    MonotonicWaitUntil(changed_, lock, After(timeout_ms),
+                       [&] { return membership_.version != version || !ended_.ok(); });
     awaited_at_ = Clock::now();
     TRY(ended_);
     losses_seen_ = membership_.losses;
@@ -123,15 +124,15 @@ class GroupMember::Impl {
     bool maybe_done = false;
     const auto failed = [&](const Error& why) { return maybe_done ? MayBeCommitted(why) : why; };
     std::unique_lock lock(mutex_);
-    while (Clock::now() < deadline && changed_.wait_until(lock, deadline, is_decided)) {
+    while (Clock::now() < deadline && MonotonicWaitUntil(changed_, lock, deadline, is_decided)) {
       if (!ended_.ok()) return failed(ended_.error());
       if (!Owns(generation, offsets)) return failed(WentOn());
       const int64_t number = ++commits_;
       request.mutable_commit()->set_number(number);
       stream_->Send(request);
       const uint64_t stream = streams_;
-      changed_.wait_until(lock, deadline,
-                          [&] { return ack_.number() == number || streams_ != stream; });
+      MonotonicWaitUntil(changed_, lock, deadline,
+                         [&] { return ack_.number() == number || streams_ != stream; });
       if (ack_.number() != number) {
         maybe_done = true;
         continue;
@@ -141,7 +142,8 @@ class GroupMember::Impl {
       if (!failure->retriable) return failed(failure->error);
       maybe_done = maybe_done || failure->fate_unknown;
       trouble_ = failure->error.message;
-      changed_.wait_until(lock, std::min(deadline, After(core_.options.max_retry_backoff_ms)));
+      MonotonicWaitUntil(changed_, lock,
+                         std::min(deadline, After(core_.options.max_retry_backoff_ms)));
     }
     return failed({ErrorCode::kUnavailable,
                    trouble_.empty() ? "the group's coordinator did not answer in time" : trouble_});
@@ -194,7 +196,7 @@ class GroupMember::Impl {
       LeaveIfIdle();
       core_.nodes.Failed(node);
       const Clock::time_point again = After(core_.options.max_retry_backoff_ms);
-      if (changed_.wait_until(lock, again, [this] { return leaving_; })) return;
+      if (MonotonicWaitUntil(changed_, lock, again, [this] { return leaving_; })) return;
     }
   }
 

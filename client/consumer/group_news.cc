@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "base/monotonic_wait.h"
+
 namespace jangada::client {
 
 GroupNews::GroupNews(Core& core, std::string group, Consumer& reader)
@@ -23,7 +25,8 @@ void GroupNews::Notify() {
 
 void GroupNews::Await(int64_t timeout_ms) {
   std::unique_lock lock(mutex_);
-  notified_.wait_for(lock, std::chrono::milliseconds(timeout_ms), [this] { return has_news_; });
+  MonotonicWaitFor(notified_, lock, std::chrono::milliseconds(timeout_ms),
+                   [this] { return has_news_; });
   has_news_ = false;
 }
 

@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/monotonic_wait.h"
+
 namespace jangada::client {
 namespace {
 
@@ -72,7 +74,7 @@ void ReadAhead::Push(Piece piece, size_t most_bytes) {
 
 std::optional<ReadAhead::Piece> ReadAhead::Take(int64_t timeout_ms) {
   std::unique_lock lock(mutex_);
-  filled_.wait_for(lock, std::chrono::milliseconds(timeout_ms),
+  MonotonicWaitFor(filled_, lock, std::chrono::milliseconds(timeout_ms),
                    [this] { return woken_ || !pieces_.empty(); });
   if (std::exchange(woken_, false) || pieces_.empty()) return std::nullopt;
   Piece piece = std::move(pieces_.front());

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <mutex>
 
+#include "base/monotonic_wait.h"
+
 namespace jangada::client::mirror {
 
 inline int64_t SteadyUs() {
@@ -26,8 +28,8 @@ class Stop {
   /// False: a stop was requested.
   bool Pause(int64_t microseconds) const {
     std::unique_lock lock(mutex_);
-    return !changed_.wait_for(lock, std::chrono::microseconds(microseconds),
-                              [this] { return requested_.load(); });
+    return !MonotonicWaitFor(changed_, lock, std::chrono::microseconds(microseconds),
+                             [this] { return requested_.load(); });
   }
 
  private:

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/monotonic_wait.h"
 #include "client/waits.h"
 
 namespace jangada::client {
@@ -26,7 +27,7 @@ size_t Intake::ChargeFor(const Record& record) {
 
 Intake::Admission Intake::Admit(Pending* pending, int64_t wait_ms) {
   std::unique_lock lock(mutex_);
-  const bool in_time = room_.wait_for(lock, std::chrono::milliseconds(wait_ms), [&] {
+  const bool in_time = MonotonicWaitFor(room_, lock, std::chrono::milliseconds(wait_ms), [&] {
     // One that is larger than the buffer goes alone.
     return shut_ || buffered_bytes_ == 0 ||
            buffered_bytes_ + pending->charged_bytes <= buffer_bytes_;
@@ -64,8 +65,8 @@ void Intake::Shut() {
 bool Intake::AwaitAllThrough(int64_t timeout_ms) {
   std::unique_lock lock(mutex_);
   ++waiting_for_all_;
-  const bool all = room_.wait_for(lock, std::chrono::milliseconds(BoundedMs(timeout_ms)),
-                                  [this] { return under_way_ == 0; });
+  const bool all = MonotonicWaitFor(room_, lock, std::chrono::milliseconds(BoundedMs(timeout_ms)),
+                                    [this] { return under_way_ == 0; });
   --waiting_for_all_;
   return all;
 }

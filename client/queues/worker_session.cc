@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/monotonic_wait.h"
 #include "client/routing/ask.h"
 #include "client/waits.h"
 
@@ -44,7 +45,7 @@ Result<std::optional<QueueDelivery>> WorkerSession::Next(int64_t timeout_ms) {
   Lock lock(mutex_);
   if (phase_ == Phase::kWorking && !thread_.joinable()) thread_ = std::thread([this] { Run(); });
   std::optional<QueueDelivery> delivery;
-  changed_.wait_until(lock, deadline, [&] {
+  MonotonicWaitUntil(changed_, lock, deadline, [&] {
     if (!refusal_.ok() || std::exchange(is_woken_, false)) return true;
     delivery = ledger_.HandOut();
     WriteOn();
@@ -91,7 +92,7 @@ Status WorkerSession::Close(int64_t timeout_ms) {
     WriteOn();
     changed_.notify_all();
   }
-  changed_.wait_until(lock, deadline, [this] {
+  MonotonicWaitUntil(changed_, lock, deadline, [this] {
     return phase_ == Phase::kEnded || (stream_ == nullptr && !ledger_.has_unanswered());
   });
   End({ErrorCode::kUnavailable,
@@ -122,7 +123,8 @@ void WorkerSession::Run() {
     WarnAndUnlock(lock);
     lock.lock();
     const auto again = DeadlineIn(core_.options.max_retry_backoff_ms);
-    if (changed_.wait_until(lock, again, [this] { return phase_ == Phase::kEnded; })) return;
+    if (MonotonicWaitUntil(changed_, lock, again, [this] { return phase_ == Phase::kEnded; }))
+      return;
   }
 }
 

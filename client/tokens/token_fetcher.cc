@@ -8,6 +8,8 @@
 #include <mutex>
 #include <utility>
 
+#include "base/monotonic_wait.h"
+
 namespace jangada::client {
 
 struct TokenFetcher::Shared {
@@ -29,7 +31,7 @@ TokenFetcher::~TokenFetcher() {
   std::unique_lock lock(shared_->mutex);
   shared_->closing = true;
   const bool has_returned =
-      shared_->returned.wait_for(lock, kPatience, [this] { return !shared_->running; });
+      MonotonicWaitFor(shared_->returned, lock, kPatience, [this] { return !shared_->running; });
   lock.unlock();
   has_returned ? thread_.join() : thread_.detach();
 }

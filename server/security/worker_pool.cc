@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/monotonic_wait.h"
+
 namespace jangada::server::security {
 
 namespace {
@@ -80,7 +82,7 @@ Callback<> WorkerPool::Impl::Next() {
       wake.wait(lock);
     } else {
       // A copy: another thread may take that task meanwhile.
-      wake.wait_until(lock, Clock::time_point(delayed.begin()->first));
+      MonotonicWaitUntil(wake, lock, Clock::time_point(delayed.begin()->first));
     }
   }
 }

@@ -96,7 +96,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/bucket/", "s
 # The places where threads meet.
 CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc", "server/partition/queues/run_budget.h",
                 "base/demand_shares.h",
-                "base/exit_guard", "storage/data_folder", "base/post_window", "base/turn_clock", "base/workers",
+                "base/exit_guard", "base/monotonic_wait.h", "storage/data_folder", "base/post_window", "base/turn_clock", "base/workers",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
                 "storage/segments/direct_read_buffer", "storage/objects/http_loop.cc"]
@@ -121,6 +121,7 @@ BANS = [
     (r"\bdelete\s+[A-Za-z_*(]", "std::unique_ptr", OURS, ["server/grpc/", "server/peer/", "client/"]),
     (r"\bsleep_(for|until)\b|\busleep\(|\bnanosleep\(", "Executor::After, or a condition with a deadline",
      OURS, ["base/descriptors.cc"]),  # the system signals no free descriptor
+    (r"\.wait_(for|until)\(\s*lock\b", "MonotonicWaitFor or MonotonicWaitUntil of base/monotonic_wait.h", OURS, []),
     (r"(?<![\w:])(std::)?f?printf\(|\bstd::(cout|cerr)\b", "base/log.h", ["server/", "storage/"],
      ["server/main.cc"]),
     (r"\busing\s+namespace\s+(?!std::chrono\b|std::(chrono_literals|string_literals|string_view_literals))",
@@ -136,7 +137,7 @@ BANS = [
      "Executor::NowUs or WallNowMs",
      ["raft/", "server/replication/", "server/bucket/", "server/partition/", "server/controller/", "server/groups/",
       "server/transactions/", "server/backup/", "base/"],
-     ["base/clock.h", "base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc", "base/turn_clock.cc"]),
+     ["base/clock.h", "base/monotonic_wait.h", "base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc", "base/turn_clock.cc"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
      ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),

@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "base/monotonic_wait.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/parser/values.h"
 
@@ -75,7 +76,7 @@ void Crew::Watch(const Context& context, const std::function<int64_t()>& count) 
   Progress progress(context.output);
   const int64_t started_us = NowUs();
   std::unique_lock lock(mutex_);
-  while (!ended_.wait_for(lock, kShowEvery, [this] { return running_ == 0; })) {
+  while (!MonotonicWaitFor(ended_, lock, kShowEvery, [this] { return running_ == 0; })) {
     const auto records = static_cast<double>(count());
     const double seconds = static_cast<double>(NowUs() - started_us) / 1e6;
     progress.Show(Fixed(seconds, 1) + " s: " + Grouped(static_cast<int64_t>(records)) +

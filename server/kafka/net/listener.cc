@@ -15,6 +15,7 @@
 
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "base/monotonic_wait.h"
 #include "base/troubles.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/await.h"
@@ -177,7 +178,7 @@ void Listener::Impl::Leave(const std::string& address) {
 /// False: somebody is still there when the time is up.
 bool Listener::Impl::AwaitNobody(int64_t grace_us) {
   std::unique_lock lock(mutex);
-  return changed.wait_for(lock, std::chrono::microseconds(grace_us),
+  return MonotonicWaitFor(changed, lock, std::chrono::microseconds(grace_us),
                           [this] { return connections == 0 && accepting == 0; });
 }
 

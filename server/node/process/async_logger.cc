@@ -13,6 +13,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/monotonic_wait.h"
+
 namespace jangada::server {
 namespace {
 
@@ -63,7 +65,7 @@ void AsyncLogger::State::Write() {
   while (true) {
     news.wait(lock, [this] { return !waiting.empty() || ends; });
     if (waiting.empty()) return;
-    news.wait_for(lock, kGather, [this] { return awaited > done || ends; });
+    MonotonicWaitFor(news, lock, kGather, [this] { return awaited > done || ends; });
     const auto lines = std::exchange(waiting, {});
     const uint64_t lost_lines = std::exchange(lost, 0);
     const uint64_t until = came;
@@ -97,7 +99,7 @@ void AsyncLogger::State::Await(std::unique_lock<std::mutex>& lock) {
   const uint64_t mine = awaited = came;
   news.notify_one();
   if (hangs) return;
-  hangs = !written.wait_for(lock, patience, [this, mine] { return done >= mine; });
+  hangs = !MonotonicWaitFor(written, lock, patience, [this, mine] { return done >= mine; });
 }
 
 bool AsyncLogger::State::IsFlood() {
@@ -131,8 +133,8 @@ AsyncLogger::~AsyncLogger() {
 
 void AsyncLogger::Finish() {
   std::unique_lock lock(state_->mutex);
-  state_->written.wait_for(lock, kLastPatience,
-                           [this, mine = state_->came] { return state_->done >= mine; });
+  MonotonicWaitFor(state_->written, lock, kLastPatience,
+                   [this, mine = state_->came] { return state_->done >= mine; });
 }
 
 void AsyncLogger::log(const spdlog::details::log_msg& line) {
