@@ -43,6 +43,7 @@ class TransactionBroker {
   /// All or none; also kUnknownTopic, and kPermissionDenied for an internal topic.
   virtual void Add(AddToTransaction request, Callback<Status> done) = 0;
   /// Answers the identity of the next transaction, once the decision is committed.
+  /// kOutOfOrderSequence: it may be late, and was not done; a new connection may bring it again.
   virtual void End(EndTransaction request, Callback<Result<ProducerIdentity>> done) = 0;
   /// Linearizable. kNotFound.
   virtual void Describe(std::string transactional_id,

@@ -84,7 +84,10 @@ void Coordinator::Apply(const raft::Entry& entry) {
   if (std::holds_alternative<FenceCommand>(*command)) return OnFenced();
   if (markers_ == nullptr || ids.empty()) return;
   CountDecision(ids.front(), was_ongoing);
-  for (const std::string_view id : ids) markers_->OnChanged(id);
+  for (const std::string_view id : ids) {
+    if (table_.Find(id) == nullptr) end_order_.Forget(id);
+    markers_->OnChanged(id);
+  }
   ArmTick();
 }
 
@@ -111,6 +114,7 @@ void Coordinator::OnLeaderReady(raft::Term term) {
                                             epoch);
   deferred_markers_ =
       std::make_unique<DeferredMarkers>(options_.replica.group, *options_.host, table_, epoch);
+  end_order_ = EndOrder(context_.executor.NowUs());
   for (const auto& [id, open] : open_since_us_) markers_->OnChanged(id);
   ArmTick();
   FenceIfRestored();
@@ -125,6 +129,7 @@ void Coordinator::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(tick_timer_, 0));
   timing_out_.clear();
   timeout_streaks_ = {};
+  end_order_ = EndOrder();
   deferred_markers_.reset();
   if (const std::unique_ptr<MarkerSender> markers = std::move(markers_)) markers->EndWaits(Moved());
 }
@@ -234,9 +239,11 @@ void Coordinator::Init(InitTransactions request, Callback<Result<ProducerIdentit
     // There is nothing to abort, and each try would spend an epoch.
     if (const Status moves = markers_->CheckNotStalled(id); !moves.ok()) return done(moves.error());
   }
-  Judged answer = [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+  Judged answer = [this, id, before = HolderOf(known),
+                   done = std::move(done)](const Result<const KeptId*>& kept) mutable {
     if (!kept.ok()) return done(kept.error());
     if (markers_ == nullptr) return done(Moved());
+    if (HolderOf(*kept) != before) end_order_.OnNewIdentity(id);
     markers_->Await(
         id, [producer = (*kept)->producer, done = std::move(done)](const Status& ended) mutable {
           if (!ended.ok()) return done(ended.error());
@@ -254,6 +261,7 @@ void Coordinator::End(EndTransaction request, Callback<Result<ProducerIdentity>>
   if (const Status serving = CheckServing(request.transactional_id); !serving.ok()) {
     return done(serving.error());
   }
+  if (const Status timely = CheckNotLate(request); !timely.ok()) return done(timely.error());
   const std::string id = request.transactional_id;
   if (!CommitsNothing(request, table_.Find(id))) {
     return ProposeEnd(std::move(request), std::move(done));
@@ -265,6 +273,22 @@ void Coordinator::End(EndTransaction request, Callback<Result<ProducerIdentity>>
     if (!CommitsNothing(request, *kept)) return ProposeEnd(std::move(request), std::move(done));
     done(Error{ErrorCode::kInvalidTransactionState, "no transaction is ongoing: it cannot commit"});
   });
+}
+
+/// The table refuses a request of another identity, which must not count as the producer's.
+Status Coordinator::CheckNotLate(const EndTransaction& request) {
+  const std::string& id = request.transactional_id;
+  if (request.raises_epoch || !request.connection ||
+      HolderOf(table_.Find(id)) != request.producer) {
+    return {};
+  }
+  if (end_order_.MayBeLate(id, *request.connection)) {
+    log::Info("refused the end of a transaction over a former connection id=\"{}\"", Printable(id));
+    return Error{ErrorCode::kOutOfOrderSequence,
+                 "its producer may have ended that transaction over another connection"};
+  }
+  end_order_.OnEnd(id, *request.connection, context_.executor.NowUs());
+  return {};
 }
 
 /// Stamps serve only the backup. It may begin a moment after the first commit.

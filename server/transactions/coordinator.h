@@ -29,6 +29,7 @@
 #include "server/groups/time_in_service.h"
 #include "server/replication/replicated_log.h"
 #include "server/transactions/deferred_markers.h"
+#include "server/transactions/end_order.h"
 #include "server/transactions/marker_sender.h"
 #include "server/transactions/requests.h"
 #include "server/transactions/timeout_streaks.h"
@@ -122,6 +123,8 @@ class Coordinator final : public ReplicatedLog {
   void Propose(const Command& command, Judged done);
   /// Linearizably; nullptr where the id is not known.
   void Read(std::string transactional_id, Judged done);
+  /// Also notes a request that passes.
+  Status CheckNotLate(const EndTransaction& request);
   bool StampsCommits() const;
   void ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done);
   void Admit(const std::string& transactional_id, std::vector<GroupId> participants,
@@ -172,6 +175,7 @@ class Coordinator final : public ReplicatedLog {
   Uuid restored_cluster_;  // as the metadata had it when this replica began to lead
   std::set<std::string> timing_out_;
   TimeoutStreaks timeout_streaks_;
+  EndOrder end_order_;
   Executor::TimerId tick_timer_ = 0;  // set while any transaction is open or deferred
   int64_t oldest_open_us_ = 0;        // at the last tick
 

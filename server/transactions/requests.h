@@ -34,6 +34,13 @@ struct AddToTransaction {
   std::optional<std::string> group = {};  // whose offsets it will commit
 };
 
+/// A Kafka client's connection to this node.
+struct ClientConnection {
+  uint64_t number = 0;
+  int64_t opened_us = 0;  // by the node's monotonic clock
+  friend bool operator==(const ClientConnection&, const ClientConnection&) = default;
+};
+
 struct EndTransaction {
   std::string transactional_id;
   ProducerIdentity producer;
@@ -44,6 +51,8 @@ struct EndTransaction {
   /// With raises_epoch: it may also commit without having begun. Kafka's clients commit only after
   /// they have written, so for them a commit with nothing ongoing means that records were lost.
   bool may_be_empty = true;
+  /// Without raises_epoch, only this tells a late request from one that is meant: see EndOrder.
+  std::optional<ClientConnection> connection = {};
 };
 
 struct AbortTransaction {

@@ -45,6 +45,6 @@ if(NOT JANGADA_ASAN)  # these bound a node's memory, and its allocator keeps wha
 endif()
 
 # With our Python package and librdkafka.
-foreach(test first_steps odd_records reused_sequences slow_transactions)
+foreach(test first_steps late_end odd_records reused_sequences slow_transactions)
   jangada_python_test(${test}_test LABELS integration downloads)
 endforeach()
