@@ -7,6 +7,6 @@ jangada_library(jangada_backup
     maintenance/verifier.cc missing_bucket.cc point/known_dates.cc
     point/point_builder.cc point/point_commits.cc point/point_loader.cc point/prefetcher.cc
     restore/backup_discovery.cc restore/offset_restore.cc restore/plan_losses.cc restore/restore_driver.cc
-    restore/restore_plan.cc restore/restore_requests.cc
+    restore/restore_plan.cc restore/restore_requests.cc restore/tail_replay.cc
   PUBLIC jangada_broker jangada_bucket_objects jangada_messages
   PRIVATE jangada_log jangada_record_batch)

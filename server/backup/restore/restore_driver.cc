@@ -1,13 +1,11 @@
 #include "server/backup/restore/restore_driver.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
-#include "base/log.h"
 #include "base/troubles.h"
 #include "server/backup/restore/offset_restore.h"
-#include "server/bucket/block.h"
+#include "server/backup/restore/tail_replay.h"
 #include "server/bucket/envelope.h"
 
 namespace jangada::server::backup {
@@ -15,6 +13,8 @@ namespace {
 
 constexpr size_t kDownloadsAtOnce = 8;
 constexpr int64_t kPauseUs = 2'000'000;
+/// The first pass reaches back so many tails, and each further one so many times as far.
+constexpr int64_t kPassReach = 8;
 
 constexpr troubles::Trouble kStalled{.kind = "restore_stands",
                                      .severity = troubles::Severity::kWarning,
@@ -34,7 +34,7 @@ void RestoreDriver::Poll() {
   const bool is_restoring = backup != nullptr && backup->IsRestoring();
   const RestoreState restore = is_restoring ? backup->restore.value_or(restore_) : restore_;
   if (point_ != nullptr && (!is_restoring || restore.end_group != restore_.end_group)) {
-    if (prefetcher_ || !busy_.empty() || !in_pass_.empty()) return;
+    if (!busy_.empty() || !replaying_.empty()) return;
     point_.reset();
     restored_coordinators_.clear();
     problem_.clear();
@@ -97,22 +97,25 @@ std::vector<RestoreDriver::Waiting> RestoreDriver::FindWaiting(ShardReplicas& ho
 }
 
 void RestoreDriver::OnWaiting(const std::vector<Waiting>& waiting) {
-  std::map<GroupId, raft::Term> without_tails;
-  std::map<GroupId, raft::Term> with_tails;
+  std::array<std::vector<Waiting>, kPasses> with_tails;
+  size_t ready = 0;
   for (const Waiting& one : waiting) {
-    if (busy_.contains(one.group) || in_pass_.contains(one.group)) continue;
+    if (busy_.contains(one.group) || replaying_.contains(one.group)) continue;
     if (one.need == Waiting::Need::kOffsets) {
       WriteOffsets(one.group);
     } else if (one.need == Waiting::Need::kDownload) {
       Download(one);
+    } else if (PointOf(one.group).last_piece_ms == 0) {
+      replaying_[one.group] = one.term;
+      Finish(one.group, "");
     } else {
-      (PointOf(one.group).last_piece_ms == 0 ? without_tails : with_tails)[one.group] = one.term;
+      with_tails.at(PassOf(one.group)).push_back(one);
+      ++ready;
     }
   }
-  Finish(without_tails, [] {});
   // While leaders are still being elected, a pass would have to be repeated for each.
-  const bool is_steady = std::exchange(last_ready_, with_tails.size()) >= with_tails.size();
-  if (!prefetcher_ && !with_tails.empty() && is_steady) BeginPass(std::move(with_tails));
+  if (std::exchange(last_ready_, ready) < ready) return;
+  for (size_t pass = 0; pass < kPasses; ++pass) BeginPass(pass, with_tails.at(pass));
 }
 
 void RestoreDriver::OnFailed(const Error& error) {
@@ -175,112 +178,60 @@ void RestoreDriver::Download(const Waiting& partition) {
       });
 }
 
-void RestoreDriver::Finish(const std::map<GroupId, raft::Term>& partitions, Callback<> done) {
-  const auto all =
-      std::make_shared<Latch>(static_cast<int>(partitions.size()) + 1, std::move(done));
-  for (const auto& [group, term] : partitions) {
-    in_pass_[group] = term;
-    WithRestorer(
-        group, term,
-        [backup = PointOf(group).backup](Restorer& restorer, Callback<Status> finished) {
-          restorer.Finish(backup, std::move(finished));
-        },
-        [this, all, id = group](const Status& finished) {
-          in_pass_.erase(id);
-          if (const auto tail = damaged_tails_.extract(id);
-              tail && !finished.ok() && finished.error().code == ErrorCode::kDataCorrupt) {
-            OnFailed(bucket::DamagedObject(
-                tail.mapped(), "has damaged records, which `jangada bucket verify` lists"));
-          } else if (!finished.ok()) {
-            OnFailed(finished.error());
-          }
-          all->Done();
-        });
-  }
-  all->Done();
-}
-
-// ---- a pass over the tails ----
-
-void RestoreDriver::BeginPass(std::map<GroupId, raft::Term> partitions) {
-  int64_t first_ms = std::numeric_limits<int64_t>::max();
-  int64_t last_ms = 0;
-  for (const auto& [group, term] : partitions) {
-    first_ms = std::min(first_ms, PointOf(group).first_piece_ms);
-    last_ms = std::max(last_ms, PointOf(group).last_piece_ms);
-  }
-  in_pass_.merge(partitions);
-  prefetcher_.emplace(context_.store(), context_.executor);
-  const std::string folder = bucket::TailsFolder(point_->query.backup, point_->query.generation);
-  for (const RestorePoint::Tail& tail : point_->tails) {
-    if (tail.name.date_ms < first_ms || tail.name.date_ms > last_ms) continue;
-    tails_.push_back(tail.name);
-    prefetcher_->Add({.key = tail.name.In(folder)}, tail.bytes);
-  }
-  ReplayNext();
-}
-
-void RestoreDriver::ReplayNext() {
-  if (tails_.empty() || !prefetcher_) {
-    std::map<GroupId, raft::Term> replayed = in_pass_;
-    std::erase_if(replayed,
-                  [this](const auto& one) { return PointOf(one.first).last_piece_ms == 0; });
-    return Finish(replayed, [this] { EndPass(); });
-  }
-  prefetcher_->Next([this](const Result<Bytes>& tail) {
-    const bucket::DatedKey name = tails_.front();
-    tails_.pop_front();
-    if (tail.ok()) return Replay(name, *tail);
-    if (tail.error().code == ErrorCode::kNotFound) return ReplayNext();  // Finish reports it
-    OnFailed(tail.error());
-    EndPass();
-  });
-}
-
-void RestoreDriver::Replay(const bucket::DatedKey& name, const Bytes& tail) {
-  std::vector<std::pair<GroupId, std::vector<raft::Entry>>> pieces;
-  const std::string key =
-      name.In(bucket::TailsFolder(point_->query.backup, point_->query.generation));
-  const Status read = VisitPieces(
-      tail, name, key, [&](const TailDirectory::PartitionNote& note, const Bytes& block) {
-        const GroupId group(note.group() + restore_.group_shift);
-        if (!in_pass_.contains(group)) return;
-        const PartitionPoint& partition = PointOf(group);
-        if (partition.term != note.term() || name.date_ms < partition.first_piece_ms ||
-            name.date_ms > partition.last_piece_ms) {
-          return;
+void RestoreDriver::Finish(GroupId group, const std::string& damaged_tail) {
+  WithRestorer(
+      group, replaying_.at(group),
+      [backup = PointOf(group).backup](Restorer& restorer, Callback<Status> finished) {
+        restorer.Finish(backup, std::move(finished));
+      },
+      [this, group, damaged_tail](const Status& finished) {
+        replaying_.erase(group);
+        if (finished.ok()) return;
+        if (damaged_tail.empty() || finished.error().code != ErrorCode::kDataCorrupt) {
+          return OnFailed(finished.error());
         }
-        auto batches = bucket::DecodeBlock(block, note.piece().crc());
-        if (batches) return void(pieces.emplace_back(group, *std::move(batches)));
-        log::Warn("a tail has damaged records key={} group={}", key, group.value());
-        damaged_tails_.emplace(group, key);
+        OnFailed(bucket::DamagedObject(damaged_tail,
+                                       "has damaged records, which `jangada bucket verify` lists"));
       });
-  if (!read.ok()) log::Warn("a tail cannot be replayed reason=\"{}\"", read.error().message);
-  const auto all =
-      std::make_shared<Latch>(static_cast<int>(pieces.size()) + 1, [this] { ReplayNext(); });
-  for (auto& [group, batches] : pieces) {
-    WithRestorer(
-        group, in_pass_.at(group),
-        [backup = PointOf(group).backup, own = std::move(batches)](Restorer& restorer,
-                                                                   Callback<Status> done) {
-          restorer.Replay(backup, own, std::move(done));
-        },
-        [this, all, id = group](const Status& replayed) {
-          if (!replayed.ok()) {
-            in_pass_.erase(id);
-            OnFailed(replayed.error());
-          }
-          all->Done();
-        });
-  }
-  all->Done();
 }
 
-void RestoreDriver::EndPass() {
-  prefetcher_.reset();
-  tails_.clear();
-  std::erase_if(in_pass_,
-                [this](const auto& one) { return PointOf(one.first).last_piece_ms != 0; });
+// ---- passes over the tails ----
+
+size_t RestoreDriver::PassOf(GroupId group) const {
+  const std::vector<RestorePoint::Tail>& tails = point_->tails;
+  const auto first = std::ranges::lower_bound(tails, PointOf(group).first_piece_ms, {},
+                                              [](const auto& tail) { return tail.name.date_ms; });
+  size_t pass = 0;
+  for (int64_t reach = kPassReach; reach < tails.end() - first && pass + 1 < kPasses; ++pass) {
+    reach *= kPassReach;
+  }
+  return pass;
+}
+
+void RestoreDriver::BeginPass(size_t pass, const std::vector<Waiting>& partitions) {
+  if (partitions.empty() || passes_.at(pass).is_set()) return;
+  std::vector<GroupId> former_groups;
+  for (const Waiting& partition : partitions) {
+    replaying_[partition.group] = partition.term;
+    former_groups.push_back(Former(partition.group));
+  }
+  auto append = [this](GroupId former, std::vector<raft::Entry> batches, Callback<Status> done) {
+    const GroupId group = Restored(former);
+    WithRestorer(
+        group, replaying_.at(group),
+        [backup = PointOf(group).backup, own = std::move(batches)](Restorer& restorer,
+                                                                   Callback<Status> replayed) {
+          restorer.Replay(backup, own, std::move(replayed));
+        },
+        std::move(done));
+  };
+  auto on_ended = [this](GroupId former, const Status& status, const std::string& damaged_tail) {
+    if (status.ok()) return Finish(Restored(former), damaged_tail);
+    replaying_.erase(Restored(former));
+    OnFailed(status.error());
+  };
+  ReplayTails(context_, point_, former_groups, {.append = append, .on_ended = on_ended},
+              [hold = passes_.at(pass).Set()] { hold.Release(); });
 }
 
 }  // namespace jangada::server::backup

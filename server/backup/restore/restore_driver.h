@@ -1,20 +1,21 @@
 // RestoreDriver: a node's part of a restore. It reads the restore point, and fills the partitions
-// and coordinators that this node leads. One pass over the tails serves all partitions that are
-// ready for it; one that gets its leader later, or loses it, takes another pass.
+// and coordinators that this node leads. Partitions whose records reach back about equally far
+// share a pass over the tails, and a few such passes run side by side. So a busy partition, which
+// needs the last few tails, does not wait for a quiet one's hour. A partition that gets its leader
+// later, or loses it, takes another pass.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "base/busy_mark.h"
 #include "server/backup/point/point_loader.h"
-#include "server/backup/point/prefetcher.h"
 
 namespace jangada::server::backup {
 
@@ -37,9 +38,11 @@ class RestoreDriver {
     raft::Term term = 0;
     enum class Need : uint8_t { kOffsets, kDownload, kTails } need = Need::kTails;
   };
+  static constexpr size_t kPasses = 4;
   using RestorerCall = Callback<Restorer&, Callback<Status>>;
 
   GroupId Former(GroupId group) const { return GroupId(group.value() - restore_.group_shift); }
+  GroupId Restored(GroupId former) const { return GroupId(former.value() + restore_.group_shift); }
   const PartitionPoint& PointOf(GroupId group) const;
   void Load(const BackupState& backup);
   static std::vector<Waiting> FindWaiting(ShardReplicas& host, const RestorePoint& point,
@@ -50,11 +53,9 @@ class RestoreDriver {
   /// `done` on this executor; kNotLeader unless the partition is still led in that term.
   void WithRestorer(GroupId group, raft::Term term, RestorerCall call, Callback<Status> done);
 
-  void BeginPass(std::map<GroupId, raft::Term> partitions);
-  void ReplayNext();
-  void Replay(const bucket::DatedKey& name, const Bytes& tail);
-  void Finish(const std::map<GroupId, raft::Term>& partitions, Callback<> done);
-  void EndPass();
+  size_t PassOf(GroupId group) const;
+  void BeginPass(size_t pass, const std::vector<Waiting>& partitions);
+  void Finish(GroupId group, const std::string& damaged_tail);
   void OnFailed(const Error& error);
 
   const Context& context_;
@@ -67,11 +68,8 @@ class RestoreDriver {
   std::string problem_;
   int64_t pause_until_us_ = 0;
 
-  // Of the pass under way.
-  std::optional<Prefetcher> prefetcher_;
-  std::deque<bucket::DatedKey> tails_;
-  std::map<GroupId, raft::Term> in_pass_;
-  std::map<GroupId, std::string> damaged_tails_;  // the key of the first, for each partition
+  std::array<BusyMark, kPasses> passes_;
+  std::map<GroupId, raft::Term> replaying_;  // in a pass, or being finished
 };
 
 }  // namespace jangada::server::backup
