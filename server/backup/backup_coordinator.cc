@@ -71,12 +71,9 @@ void BackupCoordinator::BeginBackup(const ClusterMetadata& metadata) {
   }
   const Uuid id = metadata.cluster_id;
   Steps()
+      .Then([this, id](const Next& next) { probe_.Run(id, bucket::NotingTrouble<void>(next)); })
       .Then([this, id](const Next& next) {
-        context_.store().Probe(bucket::FolderOf(id) + "probe-" + std::to_string(context_.NowMs()),
-                               context_.executor, bucket::NotingTrouble<void>(next));
-      })
-      .Then([this, id](const Next& next) {
-        ClaimGeneration(context_, id, 0, bucket::NotingTrouble<void>(next));
+        ClaimGeneration(context_, id, 0, Exclusion::kByStore, bucket::NotingTrouble<void>(next));
       })
       .Then([this, id](const Next& next) {
         log::Info("beginning the backup id={} url={}", id.ToString(), context_.bucket.config().url);

@@ -13,6 +13,7 @@
 
 #include "base/busy_mark.h"
 #include "jangada/v1/backup.pb.h"
+#include "server/backup/bucket_probe.h"
 #include "server/backup/commits/watermark_keeper.h"
 #include "server/backup/image_writer.h"
 #include "server/backup/maintenance/sweeper.h"
@@ -23,8 +24,12 @@ class BackupCoordinator {
  public:
   using AskNodes = std::function<void(Callback<std::vector<v1::NodeBackup>>)>;
 
-  BackupCoordinator(const Context& context, AskNodes ask_nodes, ObjectRepair& repair)
-      : context_(context), ask_nodes_(std::move(ask_nodes)), sweeper_(context, images_, repair) {}
+  BackupCoordinator(const Context& context, AskNodes ask_nodes, ObjectRepair& repair,
+                    BucketProbe& probe)
+      : context_(context),
+        ask_nodes_(std::move(ask_nodes)),
+        probe_(probe),
+        sweeper_(context, images_, repair) {}
 
   /// On every node, now and then.
   void Poll();
@@ -46,6 +51,7 @@ class BackupCoordinator {
 
   const Context& context_;
   const AskNodes ask_nodes_;
+  BucketProbe& probe_;
   ImageWriter images_{context_};
   WatermarkKeeper watermark_{context_, images_};
   Sweeper sweeper_;

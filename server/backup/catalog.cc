@@ -77,7 +77,8 @@ void AnswerLast(const Context& context, const Uuid& backup, Steps<Generations> s
 }
 
 /// An emptied bucket may hold a tail that was just under way, so an image must prove that the
-/// generation is still there.
+/// generation is still there. Other clusters then claim only later ones, so this works on a store
+/// without conditional PUT too.
 void RewriteOwnerObject(const Context& context, const Uuid& backup, uint32_t generation,
                         Callback<Status> done) {
   Steps<int64_t>()
@@ -88,7 +89,7 @@ void RewriteOwnerObject(const Context& context, const Uuid& backup, uint32_t gen
       .Then([&context, backup, generation](int64_t image_ms, const Next& next) {
         if (image_ms == 0) return next(NoBackup(context, backup));
         log::Warn("writing the backup's lost owner object again generation={}", generation);
-        ClaimGeneration(context, backup, generation, next);
+        ClaimGeneration(context, backup, generation, Exclusion::kByCaller, next);
       })
       .Run(std::move(done));
 }
@@ -294,22 +295,30 @@ void ChooseBackup(const Context& context, const std::string& named, Callback<Res
 }
 
 void ClaimGeneration(const Context& context, const Uuid& backup, uint32_t generation,
-                     Callback<Status> done) {
-  Steps<bool>()
-      .Then([&context, backup, generation](const Next& next) {
+                     Exclusion exclusion, Callback<Status> done) {
+  using IsOwn = std::optional<bool>;  // nullopt: no owner object was read
+  const bool is_conditional = exclusion == Exclusion::kByStore;
+  Steps<IsOwn>()
+      .Then([=, &context](IsOwn& is_own, const Next& next) {
+        if (is_conditional) return next();
+        IsOwnGeneration(context, backup, generation, next.IntoIfFound(is_own));
+      })
+      .Then([=, &context](const IsOwn& is_own, const Next& next) {
+        if (is_own.has_value()) return next();
         context.store().Put({.key = bucket::OwnerKey(backup, generation),
                              .parts = {Bytes(OwnId(context))},
-                             .if_absent = true},
+                             .if_absent = is_conditional},
                             context.executor, [next](const Status& put) {
                               if (put.ok()) return next.SkipRest();
                               next(put.error().code == ErrorCode::kAlreadyExists ? Status() : put);
                             });
       })
-      .Then([&context, backup, generation](bool& is_own, const Next& next) {
+      .Then([=, &context](IsOwn& is_own, const Next& next) {
+        if (is_own.has_value()) return next();
         IsOwnGeneration(context, backup, generation, next.Into(is_own));
       })
-      .Then([](bool is_own) -> Status {
-        if (is_own) return {};
+      .Then([](const IsOwn& is_own) -> Status {
+        if (is_own.value_or(false)) return {};
         return Error{ErrorCode::kFailedPrecondition,
                      "another cluster has just taken the backup over; stop it, or use that one"};
       })

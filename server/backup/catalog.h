@@ -52,7 +52,14 @@ void ListBackups(const Context& context, Callback<Result<std::vector<Uuid>>> don
 /// kFailedPrecondition.
 void ChooseBackup(const Context& context, const std::string& named, Callback<Result<Uuid>> done);
 
+/// What keeps two clusters from claiming one generation at the same moment.
+enum class Exclusion : uint8_t {
+  kByStore,   // its conditional PUT
+  kByCaller,  // it knows that no other cluster claims it
+};
+
 /// Creates the owner object, or finds that this cluster has. kFailedPrecondition: another one has.
 void ClaimGeneration(const Context& context, const Uuid& backup, uint32_t generation,
-                     Callback<Status> done);
+                     Exclusion exclusion, Callback<Status> done);
+
 }  // namespace jangada::server::backup

@@ -42,20 +42,21 @@ Error ShuttingDown() {
 
 struct LocalBackup::Parts {
   Parts(const backup::Context& its_context, backup::BackupCoordinator::AskNodes ask_nodes)
-      : context(its_context), coordinator(context, std::move(ask_nodes), objects) {}
+      : context(its_context), coordinator(context, std::move(ask_nodes), objects, probe) {}
 
   backup::ReportSources sources() const {
-    return {context, discovery, rounds, coordinator, restore};
+    return {context, discovery, rounds, coordinator, restore, probe};
   }
 
   const backup::Context context;
   backup::BackupDiscovery discovery{context};
+  backup::BucketProbe probe{context};
   backup::BackupRounds rounds{context};
   backup::ObjectRepair objects{context};
   backup::RecordRepair records{context};
   backup::BackupCoordinator coordinator;
   backup::RestoreDriver restore{context};
-  backup::Verifier verifier{context, objects};
+  backup::Verifier verifier{context, objects, probe};
   int64_t last_complete_ms = 0;  // see NoteTroubles
 };
 
@@ -121,6 +122,7 @@ void LocalBackup::Tick() {
   if (!is_round) return;
   parts_->discovery.Poll();
   parts_->rounds.StartRound();
+  parts_->probe.Poll();
   parts_->objects.Poll();
   parts_->records.Poll();
   // A restored log may have transactions before the cluster has a coordinator for them.
@@ -299,7 +301,7 @@ void LocalBackup::ApplyRestore(v1::ApplyRestoreRequest request, std::string toke
                                Callback<Result<v1::ApplyRestoreResponse>> done) {
   Serve<v1::ApplyRestoreResponse>(std::move(done), [this, request = std::move(request),
                                                     token_key = std::move(token_key)](auto answer) {
-    backup::ApplyRestore(parts_->context, request, token_key,
+    backup::ApplyRestore(parts_->context, parts_->probe, request, token_key,
                          [answer = std::move(answer)](const Status& applied) mutable {
                            if (!applied.ok()) return answer(applied.error());
                            answer(v1::ApplyRestoreResponse());
@@ -311,7 +313,7 @@ void LocalBackup::TakeOver(v1::TakeOverBackupRequest request,
                            Callback<Result<v1::TakeOverBackupResponse>> done) {
   Serve<v1::TakeOverBackupResponse>(
       std::move(done), [this, request = std::move(request)](auto answer) {
-        backup::TakeOver(parts_->context, request,
+        backup::TakeOver(parts_->context, parts_->probe, request,
                          [answer = std::move(answer)](const Result<uint32_t>& generation) mutable {
                            if (!generation.ok()) return answer(generation.error());
                            v1::TakeOverBackupResponse response;

@@ -124,6 +124,7 @@ v1::NodeBackup ReportOfNode(const ReportSources& sources,
                                      &sources.discovery.problem(), &sources.restore.problem()}) {
     if (!problem->empty()) report.set_problem(*problem);
   }
+  report.set_probe_failure(sources.probe.Failure());
   AddUse(bucket, &report);
   if (sources.coordinator.last_sweep().began_ms() > 0) {
     *report.mutable_last_sweep() = sources.coordinator.last_sweep();

@@ -6,6 +6,7 @@
 #include "jangada/v1/backup.pb.h"
 #include "server/backup/backup_coordinator.h"
 #include "server/backup/backup_rounds.h"
+#include "server/backup/bucket_probe.h"
 #include "server/backup/restore/backup_discovery.h"
 #include "server/backup/restore/restore_driver.h"
 
@@ -20,6 +21,7 @@ struct ReportSources {
   const BackupRounds& rounds;
   const BackupCoordinator& coordinator;
   const RestoreDriver& restore;
+  const BucketProbe& probe;
 };
 v1::NodeBackup ReportOfNode(const ReportSources& sources,
                             const std::vector<v1::NodeBackup>& shards);

@@ -85,7 +85,7 @@ class ObjectStore {
   virtual void Delete(std::string key, Executor& reply_to, Callback<Status> done) = 0;
 
   /// Tries every operation on the key, which it leaves absent, and a wrong checksum. An error names
-  /// what the bucket does not allow or does not enforce.
+  /// what the bucket does not allow or does not enforce. kFailedPrecondition: only `if_absent`.
   virtual void Probe(std::string key, Executor& reply_to, Callback<Status> done) = 0;
 
   virtual ObjectStoreCounters counters() const = 0;

@@ -3,7 +3,6 @@
 #include <array>
 #include <utility>
 
-#include "base/invalid.h"
 #include "storage/objects/s3_operations.h"
 
 namespace jangada::storage::s3 {
@@ -11,9 +10,9 @@ namespace {
 
 constexpr std::string_view kProbeText = "Jangada tests this bucket, and deletes this object.\n";
 
-Status Unfit(const std::string& lack) {
-  return Invalid("the bucket's server " + lack +
-                 "; update it, or name another in object_storage.endpoint");
+Status Unfit(const std::string& lack, ErrorCode code = ErrorCode::kInvalidArgument) {
+  return Error{code, "the bucket's server " + lack +
+                         "; update it, or name another in object_storage.endpoint"};
 }
 
 /// Takes a result that must be the error `expected`.
@@ -29,13 +28,17 @@ void Writes(S3Client& client, const std::string& key, Callback<Status> done) {
   Put(client, {key, {Bytes::Copy(kProbeText)}}, std::move(done));
 }
 
+/// The server has just taken the same request without the header, so a refusal is about that.
 void KeepsTakenKey(S3Client& client, const std::string& key, Callback<Status> done) {
-  Put(client, {key, {Bytes::Copy("overwritten")}, /*if_absent=*/true},
-      Expecting<void>(
-          ErrorCode::kAlreadyExists,
-          "ignores If-None-Match, so two clusters could both own the backup (Google Cloud "
-          "Storage does not work for this reason)",
-          std::move(done)));
+  Put(client, {key, {Bytes::Copy(kProbeText)}, /*if_absent=*/true},
+      [done = std::move(done)](const Status& put) mutable {
+        if (!put.ok() && put.error().code == ErrorCode::kAlreadyExists) return done({});
+        if (!put.ok() && put.error().code != ErrorCode::kInvalidArgument) return done(put);
+        done(Unfit(std::string(put.ok() ? "ignores" : "refuses") +
+                       " If-None-Match, and without conditional PUT two clusters could both own "
+                       "the backup",
+                   ErrorCode::kFailedPrecondition));
+      });
 }
 
 void ChecksChecksum(S3Client& client, const std::string& key, Callback<Status> done) {
@@ -81,11 +84,16 @@ void ReportsMissingKey(S3Client& client, const std::string& key, Callback<Status
 constexpr std::array kProbeSteps = {Writes, KeepsTakenKey, ChecksChecksum,   ReadsRange,
                                     Lists,  Deletes,       ReportsMissingKey};
 
-void ProbeFrom(size_t step, S3Client& client, const std::string& key, Callback<Status> done) {
-  if (step == kProbeSteps.size()) return done({});
+/// A store without conditional PUT can still serve a restore, so the probe goes on with that
+/// `verdict`, and any other failure takes its place.
+void ProbeFrom(size_t step, S3Client& client, const std::string& key, const Status& verdict,
+               Callback<Status> done) {
+  if (step == kProbeSteps.size()) return done(verdict);
   kProbeSteps[step](
-      client, key, [step, &client, key, done = std::move(done)](Status status) mutable {
-        if (status.ok()) return ProbeFrom(step + 1, client, key, std::move(done));
+      client, key, [step, &client, key, verdict, done = std::move(done)](Status status) mutable {
+        if (status.ok() || status.error().code == ErrorCode::kFailedPrecondition) {
+          return ProbeFrom(step + 1, client, key, status.ok() ? verdict : status, std::move(done));
+        }
         const bool wrote_nothing = step == 0 && status.error().code != ErrorCode::kUnavailable;
         if (wrote_nothing) return done(std::move(status));
         Delete(client, key,
@@ -96,7 +104,7 @@ void ProbeFrom(size_t step, S3Client& client, const std::string& key, Callback<S
 }  // namespace
 
 void Probe(S3Client& client, std::string key, Callback<Status> done) {
-  ProbeFrom(0, client, key, std::move(done));
+  ProbeFrom(0, client, key, {}, std::move(done));
 }
 
 }  // namespace jangada::storage::s3

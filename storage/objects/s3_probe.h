@@ -8,7 +8,8 @@
 
 namespace jangada::storage::s3 {
 
-/// kInvalidArgument also says that the server lacks a feature.
+/// kInvalidArgument also says that the server lacks a feature; kFailedPrecondition, that it lacks
+/// only conditional PUT.
 void Probe(S3Client& client, std::string key, Callback<Status> done);
 
 }  // namespace jangada::storage::s3

@@ -27,6 +27,7 @@ from tests.fixture.local_cluster import wait_until
 
 OWN_MOUNTS = ("unshare", "--map-root-user", "--mount")
 DISK_MIB = 256
+GETS_OF_PROBE = 2  # after each start
 
 
 def causes(cluster):
@@ -95,7 +96,8 @@ class BucketFaultsTest(BucketCase):
         self.bucket.set_faults(delay_s=2, only=["get"])
         with Reader(cluster, "remote", {"fetch.wait.max.ms": 500}) as reader:
             self.assertEqual(reader.read(len(sent)), sent)
-        self.assertLessEqual(cluster.requests("gets"), 2 * len(self.chunks(cluster, "remote")))  # a footer and a block
+        # A footer and a block of each chunk.
+        self.assertLessEqual(cluster.requests("gets"), 2 * len(self.chunks(cluster, "remote")) + GETS_OF_PROBE)
 
     def test_no_answer_before_the_end_is_empty_without_an_error(self):
         cluster = self.start("object_storage.chunk_age_ms=200")

@@ -103,7 +103,8 @@ class BackupCommandsTest(CliTest):
 
         chunk = max((size, key) for key, size in self.bucket.objects().items() if "/chunks/" in key)[1]
         self.bucket.flip_bit(chunk)
-        self.bucket.set_faults(held=True, only=["put"])  # so that it is not mended yet
+        # So that it is not mended yet.
+        self.bucket.set_faults(held=True, only=["put"], only_if=lambda request: "/probe-" not in request.path)
         self.assertTrue(self.json("bucket verify", "--quick")[0]["sound"], "it reads no records")
         (fault,) = self.json("bucket verify", code=5)[0]["faults"]
         self.assertEqual((f"logs/{fault['key']}", fault["topic"], fault["partition"]), (chunk, topic, 0))

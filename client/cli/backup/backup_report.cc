@@ -69,10 +69,11 @@ std::string StateSentence(const Described& backup) {
 std::string NodeTable(const Described& backup, bool color) {
   Table table({"NODE", "UPLOADS", "AGE", "PARTITIONS", "TIERED", "STORED", "PENDING", "PROBLEM"});
   for (const v1::NodeBackup& node : backup.nodes()) {
+    const std::string& problem = node.problem().empty() ? node.probe_failure() : node.problem();
     table.Add({node.node(), node.uploads() ? "yes" : "no",
                node.complete_ms() > 0 ? AgeText(backup, node.complete_ms()) : "", node.partitions(),
                node.tiered_partitions(), BytesText(node.bucket_bytes()),
-               BytesText(node.pending_bytes()), Table::Cell(node.problem(), Tone::kBad)});
+               BytesText(node.pending_bytes()), Table::Cell(problem, Tone::kBad)});
   }
   return table.ToString(color);
 }
@@ -101,6 +102,7 @@ Json NodeJson(const v1::NodeBackup& node) {
   return {{"node", node.node()},
           {"url", json::TextOrNull(node.url())},
           {"problem", json::TextOrNull(node.problem())},
+          {"probe_failure", json::TextOrNull(node.probe_failure())},
           {"uploads", node.uploads()},
           {"complete_ms", DateOrNull(node.complete_ms())},
           {"partitions", node.partitions()},
@@ -223,6 +225,7 @@ std::string VerificationText(const v1::Verification& verification, bool quick, b
     text += "the bucket also holds " + Counted(verification.unneeded_objects(), "object") +
             " of earlier moments, until object_storage.delete_delay_ms has passed\n";
   }
+  if (!verification.probed()) text += std::string("not checked: ") + kUnprobed + "\n";
   return text;
 }
 
@@ -236,8 +239,11 @@ Json VerificationJson(const v1::Verification& verification) {
                       {"base_offset", HasOffsets(fault) ? Json(fault.base_offset()) : Json()},
                       {"end_offset", HasOffsets(fault) ? Json(fault.end_offset()) : Json()}});
   }
-  return {{"sound", verification.error().empty() && verification.fault_count() == 0},
+  return {{"sound", verification.error().empty() && verification.fault_count() == 0 &&
+                        verification.probe_failure().empty()},
           {"error", json::TextOrNull(verification.error())},
+          {"probed", verification.probed()},
+          {"probe_failure", json::TextOrNull(verification.probe_failure())},
           {"objects", verification.objects()},
           {"bytes", verification.bytes()},
           {"unneeded_objects", verification.unneeded_objects()},

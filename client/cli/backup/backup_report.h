@@ -9,6 +9,11 @@
 
 namespace jangada::client {
 
+/// What a cluster cannot check while it writes nothing to the bucket.
+inline constexpr const char* kUnprobed =
+    "whether a restore could take the backup over, which needs the right to write and conditional "
+    "PUT; `jangada bucket verify` at the backup's owner checks that";
+
 /// One line without its end: how old the backup is, and what the bucket holds.
 std::string BackupLine(const v1::DescribeBackupResponse& backup);
 json::Json BackupSummaryJson(const v1::DescribeBackupResponse& backup);

@@ -53,7 +53,8 @@ Command BucketStatusRow() {
  "erased_ms": "integer|null",
  "last_sweep?": {"ended_ms": "integer", "error": "string|null", "objects": "integer",
                  "deleted_objects": "integer", "fault_count": "integer"},
- "nodes": [{"node": "integer", "url": "string|null", "problem": "string|null", "uploads": "boolean",
+ "nodes": [{"node": "integer", "url": "string|null", "problem": "string|null",
+            "probe_failure": "string|null", "uploads": "boolean",
             "complete_ms": "integer|null", "partitions": "integer", "incomplete_partitions": "integer",
             "tiered_partitions": "integer", "waiting_compactions": "integer", "bucket_bytes": "integer",
             "pending_bytes": "integer", "missed_records": "integer",
@@ -115,6 +116,10 @@ Status VerifyBucket(const Context& context, bool quick) {
     TRY(context.output.Print(VerificationText(ended, quick, context.output.color)));
   }
   if (ended.fault_count() > 0) return DamagedBackup(calls);
+  if (!ended.probe_failure().empty()) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "a restore would be refused: " + Sentence(ended.probe_failure())};
+  }
   if (ended.error().empty()) return {};
   return Error{ErrorCode::kUnavailable, "the check ended early: " + Sentence(ended.error())};
 }
@@ -127,8 +132,10 @@ Command BucketVerifyRow() {
       .more =
           "One node downloads every object that a restore of the newest moment needs, and "
           "checks its checksums. Each missing or damaged object is listed with its "
-          "partition and offsets, and the cluster uploads again what it still has. Exits with 5 if "
-          "there are faults, and with 4 if the check could not be completed.",
+          "partition and offsets, and the cluster uploads again what it still has. A cluster "
+          "that owns the backup also probes the store with a small object, as a restore does. "
+          "Exits with 5 if there are faults or the store fails the probe, and with 4 if the check "
+          "could not be completed.",
       .options = {{.names = "--quick",
                    .target = quick.get(),
                    .help = "Only check that each object exists with its size; read no records"}},
@@ -136,7 +143,7 @@ Command BucketVerifyRow() {
                    {"Look only for missing objects", "jangada bucket verify --quick"}},
       .json =
           R"({"sound": "boolean", "error": "string|null", "objects": "integer", "bytes": "integer",
- "unneeded_objects": "integer", "fault_count": "integer",
+ "probed": "boolean", "probe_failure": "string|null", "unneeded_objects": "integer", "fault_count": "integer",
  "faults": [{"key": "string", "what": "string", "topic": "string|null", "partition": "integer|null",
              "base_offset": "integer|null", "end_offset": "integer|null"}]})",
       .also = {"check", "scrub", "fsck"},
@@ -175,6 +182,7 @@ Command BucketEraseRow() {
 struct TakeOverOptions {
   bool force = false;
   bool upload_again = false;
+  bool no_other_cluster = false;
 };
 
 Status TakeOverBucket(const Context& context, const TakeOverOptions& options) {
@@ -184,6 +192,7 @@ Status TakeOverBucket(const Context& context, const TakeOverOptions& options) {
   v1::TakeOverBackupRequest request;
   request.set_force(options.force);
   request.set_upload_again(options.upload_again);
+  request.set_no_other_cluster(options.no_other_cluster);
   TRY_ASSIGN(const uint32_t generation, WhileShowing(context, "taking the backup over", [&] {
                return BackupCallsOf(context).TakeOver(request);
              }));
@@ -208,7 +217,11 @@ Command BucketTakeOverRow() {
                   {.names = "--upload-again",
                    .target = &options->upload_again,
                    .help = "Upload again all that the nodes hold: the bucket is another one, or "
-                           "has lost objects"}},
+                           "has lost objects"},
+                  {.names = "--no-other-cluster",
+                   .target = &options->no_other_cluster,
+                   .help = "Also on a store without conditional PUT: you vouch that no other "
+                           "cluster uses the bucket"}},
       .examples = {{"Keep the cluster of a rehearsal", "jangada bucket take-over"},
                    {"After object_storage.url was changed to an empty bucket",
                     "jangada bucket take-over --upload-again"}},

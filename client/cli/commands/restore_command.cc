@@ -6,6 +6,7 @@
 
 #include "base/invalid.h"
 #include "base/printable.h"
+#include "client/cli/backup/backup_report.h"
 #include "client/cli/backup/backup_wait.h"
 #include "client/cli/backup/plan_file.h"
 #include "client/cli/backup/plan_report.h"
@@ -25,6 +26,7 @@ struct RestoreOptions {
   bool rehearse = false;
   bool take_over = false;
   bool force = false;
+  bool no_other_cluster = false;
   bool skip_damaged = false;
 };
 
@@ -40,10 +42,11 @@ Result<int64_t> ParseMoment(const std::string& option, const std::string& text) 
 }
 
 Status PlanRestore(const Context& context, const RestoreOptions& options) {
-  if (options.rehearse || options.take_over || options.force || options.skip_damaged) {
+  if (options.rehearse || options.take_over || options.force || options.no_other_cluster ||
+      options.skip_damaged) {
     return Invalid(
-        "--rehearse, --take-over, --force and --skip-damaged go with --apply FILE; create the plan "
-        "first, with --save FILE");
+        "--rehearse, --take-over, --force, --no-other-cluster and --skip-damaged go with --apply "
+        "FILE; create the plan first, with --save FILE");
   }
   v1::PlanRestoreRequest request;
   request.set_backup_id(Trimmed(options.backup_id));
@@ -77,10 +80,12 @@ Result<BackupStep> JudgeRestore(const v1::DescribeBackupResponse& backup) {
 }
 
 std::string RestoredSentence(int32_t partitions, bool is_rehearsal) {
-  return "restored " + Counted(partitions, "partition") +
-         (is_rehearsal
-              ? " as a rehearsal: this cluster backs nothing up until `jangada bucket take-over`"
-              : "; this cluster owns the backup now, and continues it");
+  const std::string restored = "restored " + Counted(partitions, "partition");
+  if (!is_rehearsal) return restored + "; this cluster owns the backup now, and continues it";
+  return restored +
+         " as a rehearsal: this cluster backs nothing up until `jangada bucket take-over`\n"
+         "not checked: " +
+         kUnprobed;
 }
 
 Status ApplyRestore(const Context& context, const RestoreOptions& options) {
@@ -101,6 +106,7 @@ Status ApplyRestore(const Context& context, const RestoreOptions& options) {
   request.mutable_plan()->clear_repeats();
   request.set_rehearse(options.rehearse || (plan.goes_back() && !options.take_over));
   request.set_force(options.force);
+  request.set_no_other_cluster(options.no_other_cluster);
   request.set_skip_damaged(options.skip_damaged);
   if (!request.rehearse()) {
     TRY(Confirm(context, "restore the backup in " + Printable(plan.url()) +
@@ -124,6 +130,7 @@ Status ApplyRestore(const Context& context, const RestoreOptions& options) {
   }
   json::Json document = json::Json::parse(RestorePlanJson(plan));
   document["rehearsal"] = is_rehearsal;
+  if (is_rehearsal) document["not_checked"] = kUnprobed;
   return Answer(context, json::Document(document),
                 RestoredSentence(backup.partitions(), is_rehearsal));
 }
@@ -173,6 +180,10 @@ std::vector<Option> OptionsOfRestore(RestoreOptions& options) {
       {.names = "--force",
        .target = &options.force,
        .help = "Take over also if the owner wrote within the last minute"},
+      {.names = "--no-other-cluster",
+       .target = &options.no_other_cluster,
+       .help = "Take over also on a store without conditional PUT: you vouch that no other cluster "
+               "uses the bucket"},
       {.names = "--skip-damaged",
        .target = &options.skip_damaged,
        .help = "Give up records that cannot be read from the bucket, which may tear transactions; "
@@ -191,7 +202,7 @@ constexpr const char* kRestoreShape = R"({
   "groups": "integer", "queues": "integer", "users": "integer", "acls": "integer", "quotas": "integer",
   "warnings": ["string"], "aborted_transactions": "integer", "tears": ["string"],
   "repeats": [{"kind": "string", "name": "string", "from_ms": "integer", "cause": "string"}],
-  "earlier_positions_ms": "integer", "rehearsal?": "boolean"
+  "earlier_positions_ms": "integer", "rehearsal?": "boolean", "not_checked?": "string"
 })";
 
 }  // namespace

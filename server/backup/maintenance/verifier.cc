@@ -71,12 +71,31 @@ const v1::Verification& Verifier::Verify(const v1::VerifyBackupRequest& request)
 void Verifier::Start(bool reads_records) {
   progress_->Clear();
   progress_->set_began_ms(context_.NowMs());
-  CheckNewestMoment(context_, {.reads_records = reads_records, .suspects = repair_.suspects()},
-                    progress_, [this](const Status& status) {
-                      progress_->set_ended_ms(context_.NowMs());
-                      if (!status.ok()) return progress_->set_error(status.error().message);
-                      if (context_.bucket.backup() != nullptr) repair_.OnChecked(*progress_);
-                    });
+  Steps()
+      .Then([this, reads_records](const Next& next) {
+        CheckNewestMoment(context_,
+                          {.reads_records = reads_records, .suspects = repair_.suspects()},
+                          progress_, next);
+      })
+      .Then([this](const Next& next) {
+        if (context_.bucket.backup() != nullptr) repair_.OnChecked(*progress_);
+        ProbeIfOwner(next);
+      })
+      .Run([this](const Status& status) {
+        progress_->set_ended_ms(context_.NowMs());
+        if (!status.ok()) progress_->set_error(status.error().message);
+      });
+}
+
+void Verifier::ProbeIfOwner(const Next& next) {
+  const std::optional<Uuid> backup = probe_.OwnedBackup();
+  if (!backup) return next();
+  probe_.Run(*backup, [this, next](const Status& probed) {
+    if (!probed.ok() && probed.error().code == ErrorCode::kUnavailable) return next(probed);
+    progress_->set_probed(true);
+    if (!probed.ok()) progress_->set_probe_failure(probed.error().message);
+    next();
+  });
 }
 
 }  // namespace jangada::server::backup

@@ -31,6 +31,26 @@ Status CheckSilent(const Context& context, const Owner& owner) {
           " s ago; stop it and wait a minute, or use --force; a rehearsal may run beside it"};
 }
 
+/// Probes the store before this cluster becomes the owner. `no_other_cluster`: the operator's word.
+void ChooseExclusion(BucketProbe& probe, const Uuid& backup, bool no_other_cluster,
+                     Callback<Result<Exclusion>> done) {
+  probe.Run(backup, [no_other_cluster, done = std::move(done)](const Status& probed) mutable {
+    if (probed.ok()) return done(Exclusion::kByStore);
+    if (probed.error().code != ErrorCode::kFailedPrecondition) return done(probed.error());
+    if (no_other_cluster) return done(Exclusion::kByCaller);
+    done(Error{ErrorCode::kFailedPrecondition,
+               probed.error().message +
+                   "; or make sure that no other cluster uses the bucket, and say so with "
+                   "--no-other-cluster"});
+  });
+}
+
+/// Of a restore or a take-over.
+struct OwnerChange {
+  Owner owner = {};
+  Exclusion exclusion = Exclusion::kByStore;
+};
+
 Error DoesNotReachBack() {
   return {ErrorCode::kNotFound,
           "the backup does not reach back to that moment: it keeps object_storage.delete_delay_ms "
@@ -177,26 +197,25 @@ Status CheckSound(const RestorePoint& point) {
 
 /// Takes the backup over, and gives `backup` its new generation. The owner object comes before the
 /// restore: a cluster that has it can repeat the request.
-void ClaimForRestore(const Context& context, const v1::ApplyRestoreRequest& request,
-                     BackupState& backup, Callback<Status> done) {
-  Steps<Owner>()
-      .Then([&context, &backup](const Next& next) {
-        const std::string own_id = context.metadata.Get()->cluster_id.ToString();
-        context.store().Probe(bucket::FolderOf(backup.id) + "probe-" + own_id, context.executor,
-                              next);
+void ClaimForRestore(const Context& context, BucketProbe& probe,
+                     const v1::ApplyRestoreRequest& request, BackupState& backup,
+                     Callback<Status> done) {
+  Steps<OwnerChange>()
+      .Then([&probe, &backup, request](OwnerChange& change, const Next& next) {
+        ChooseExclusion(probe, backup.id, request.no_other_cluster(), next.Into(change.exclusion));
       })
-      .Then([&context, &backup](Owner& owner, const Next& next) {
-        FindOwner(context, backup.id, next.Into(owner));
+      .Then([&context, &backup](OwnerChange& change, const Next& next) {
+        FindOwner(context, backup.id, next.Into(change.owner));
       })
-      .Then([&context, request](const Owner& owner) {
-        return CheckOwnerAsPlanned(context, owner, request);
+      .Then([&context, request](const OwnerChange& change) {
+        return CheckOwnerAsPlanned(context, change.owner, request);
       })
-      .Then([&context, &backup](const Owner& owner, const Next& next) {
+      .Then([&context, &backup](const OwnerChange& change, const Next& next) {
         // A generation that this cluster has written to is not begun again.
-        const bool is_claimed = owner.is_this_cluster && owner.wrote_ms == 0;
-        backup.generation = owner.generation + (is_claimed ? 0 : 1);
+        const bool is_claimed = change.owner.is_this_cluster && change.owner.wrote_ms == 0;
+        backup.generation = change.owner.generation + (is_claimed ? 0 : 1);
         backup.is_read_only = false;
-        ClaimGeneration(context, backup.id, backup.generation, next);
+        ClaimGeneration(context, backup.id, backup.generation, change.exclusion, next);
       })
       .Run(std::move(done));
 }
@@ -237,8 +256,9 @@ Status AddPoint(const RestorePoint& point, const v1::ApplyRestoreRequest& reques
 }
 
 /// Makes `change` ready to be submitted. It must live until `done` runs.
-void PrepareRestore(const Context& context, const v1::ApplyRestoreRequest& request,
-                    BackupChange& change, Callback<Status> done) {
+void PrepareRestore(const Context& context, BucketProbe& probe,
+                    const v1::ApplyRestoreRequest& request, BackupChange& change,
+                    Callback<Status> done) {
   const v1::RestorePlan& plan = request.plan();
   const PointQuery query{change.state.id, plan.generation(), plan.until_ms(), plan.positions_ms()};
   Steps<PointPtr>()
@@ -249,8 +269,8 @@ void PrepareRestore(const Context& context, const v1::ApplyRestoreRequest& reque
       .Then([&context, request, &change](const PointPtr& point) {
         return AddPoint(*point, request, context.metadata.Get()->feature_level, &change);
       })
-      .Then([&context, request, &change](const Next& next) {
-        request.rehearse() ? next() : ClaimForRestore(context, request, change.state, next);
+      .Then([&context, &probe, request, &change](const Next& next) {
+        request.rehearse() ? next() : ClaimForRestore(context, probe, request, change.state, next);
       })
       .Run(std::move(done));
 }
@@ -310,16 +330,17 @@ void PlanRestore(const Context& context, const v1::PlanRestoreRequest& request,
       .RunAndAnswer(std::move(done), [](Found& found) { return std::move(found.plan); });
 }
 
-void ApplyRestore(const Context& context, const v1::ApplyRestoreRequest& request,
-                  std::string token_key, Callback<Status> done) {
+void ApplyRestore(const Context& context, BucketProbe& probe,
+                  const v1::ApplyRestoreRequest& request, std::string token_key,
+                  Callback<Status> done) {
   const Result<BackupState> state = StateOf(request);
   if (!state.ok()) return done(state.error());
   Steps<BackupChange>(
       {.kind = BackupChange::Kind::kRestore, .state = *state, .token_key = std::move(token_key)})
       .Then([&context](const Next& next) { context.AwaitCurrentMetadata(next); })
-      .Then([&context, request](BackupChange& change, const Next& next) {
+      .Then([&context, &probe, request](BackupChange& change, const Next& next) {
         if (IsSameRestore(*context.metadata.Get(), change.state)) return next();
-        PrepareRestore(context, request, change, next);
+        PrepareRestore(context, probe, request, change, next);
       })
       .Then([&context](BackupChange& change, const Next& next) {
         context.Submit(std::move(change), next);
@@ -327,7 +348,7 @@ void ApplyRestore(const Context& context, const v1::ApplyRestoreRequest& request
       .Run(std::move(done));
 }
 
-void TakeOver(const Context& context, const v1::TakeOverBackupRequest& request,
+void TakeOver(const Context& context, BucketProbe& probe, const v1::TakeOverBackupRequest& request,
               Callback<Result<uint32_t>> done) {
   const std::shared_ptr<const BackupState> backup = context.bucket.backup();
   if (backup == nullptr || backup->IsRestoring()) {
@@ -337,34 +358,40 @@ void TakeOver(const Context& context, const v1::TakeOverBackupRequest& request,
                           : "the cluster is still being restored; wait for that"});
   }
   const bool uploads_again = request.upload_again();
-  Steps<Owner>({.generation = backup->generation})
+  Steps<OwnerChange>({.owner = {.generation = backup->generation}})
       .Then([=, &context](const Next& next) {
         const std::optional<RestoreState>& restore = backup->restore;
         if (!restore || !IsRehearsal(*backup) || uploads_again) return next();
         CheckRehearsalIsKept(context, backup->id, *restore, next);
       })
-      .Then([=, &context](Owner& owner, const Next& next) {
-        if (uploads_again) return FindOwner(context, backup->id, next.IntoIfFound(owner));
-        FindOwner(context, backup->id, next.Into(owner));
+      .Then([=, &context](OwnerChange& change, const Next& next) {
+        if (uploads_again) return FindOwner(context, backup->id, next.IntoIfFound(change.owner));
+        FindOwner(context, backup->id, next.Into(change.owner));
       })
-      .Then([=, &context](const Owner& owner, const Next& next) {
+      .Then([=, &context](const OwnerChange& change, const Next& next) {
+        const Owner& owner = change.owner;
         const bool owns = owner.is_this_cluster && owner.generation == backup->generation &&
                           !backup->is_read_only;
         if (owns && !uploads_again) return next.SkipRest();
         next(request.force() ? Status() : CheckTakeOverLosesNothing(context, *backup, owner));
       })
-      .Then([=, &context](Owner& owner, const Next& next) {
-        owner.generation = std::max(owner.generation, backup->generation) + 1;
-        ClaimGeneration(context, backup->id, owner.generation, next);
+      .Then([=, &probe](OwnerChange& change, const Next& next) {
+        ChooseExclusion(probe, backup->id, request.no_other_cluster(), next.Into(change.exclusion));
       })
-      .Then([=, &context](const Owner& owner, const Next& next) {
+      .Then([=, &context](OwnerChange& change, const Next& next) {
+        change.owner.generation = std::max(change.owner.generation, backup->generation) + 1;
+        ClaimGeneration(context, backup->id, change.owner.generation, change.exclusion, next);
+      })
+      .Then([=, &context](const OwnerChange& change, const Next& next) {
+        const Owner& owner = change.owner;
         // While another cluster owned the backup, its sweep may have taken chunks that this names.
         const uint32_t first = uploads_again || !owner.is_this_cluster ? owner.generation : 0;
         context.Submit({.kind = BackupChange::Kind::kTakeOver,
                         .state = {.generation = owner.generation, .first_generation = first}},
                        next);
       })
-      .RunAndAnswer(std::move(done), [](const Owner& owner) { return owner.generation; });
+      .RunAndAnswer(std::move(done),
+                    [](const OwnerChange& change) { return change.owner.generation; });
 }
 
 }  // namespace jangada::server::backup

@@ -251,6 +251,8 @@ TEST_F(S3Faults, AProbeNamesTheRightOrFeatureThatIsMissing) {
   };
   const std::vector<std::pair<std::string, const char*>> cases = {
       {R"({"ignores": ["if-none-match"]})", "ignores If-None-Match"},
+      {R"({"refuses": ["if-none-match"]})", "refuses If-None-Match"},
+      {R"({"ignores": ["if-none-match", "content-md5"]})", "accepts a wrong Content-MD5"},
       {R"({"ignores": ["content-md5"]})", "accepts a wrong Content-MD5"},
       {R"({"ignores": ["range"]})", "range"},
       {denied("put"), "allow s3:PutObject"},
