@@ -25,10 +25,12 @@ int64_t BlocksOf(const std::string& path) {
 }
 
 /// For file systems that reserve nothing ahead. Random bytes: zeros might be kept as a hole.
-bool Write(int file, int64_t bytes) {
-  Random random(static_cast<uint64_t>(bytes));
-  std::string piece(1 << 20, '\0');
-  for (int64_t at = 0; at < bytes;) {
+/// The file is written from its front and cut from its end, so it has its first `held` bytes.
+bool Write(int file, int64_t held, int64_t bytes) {
+  constexpr int64_t kWriteBytes = 1 << 20;
+  Random random(static_cast<uint64_t>(bytes + held));
+  std::string piece(kWriteBytes, '\0');
+  for (int64_t at = held / kWriteBytes * kWriteBytes; at < bytes;) {
     for (char& byte : piece) byte = static_cast<char>(random.Below(256));
     const auto size = std::min<int64_t>(bytes - at, static_cast<int64_t>(piece.size()));
     const ssize_t written = ::pwrite(file, piece.data(), static_cast<size_t>(size), at);
@@ -48,9 +50,11 @@ bool Ballast::Take() {
   if (file < 0) return false;
   bool taken = ::fallocate(file, 0, 0, bytes_) == 0;
   // Some file systems only look whether there is space.
-  if (taken ? BlocksOf(path_) < bytes_ : errno == EOPNOTSUPP) taken = Write(file, bytes_);
+  if (taken ? BlocksOf(path_) < bytes_ : errno == EOPNOTSUPP) taken = Write(file, held_, bytes_);
   ::close(file);
   const int64_t before = std::exchange(held_, BlocksOf(path_));
+  // What was written and synced is whole. ZFS counts its blocks late, and on RAID-Z too few.
+  if (taken) held_ = std::max(held_, bytes_);
   if (!taken && (held_ > before || held_ == 0)) {
     Cut(held_ - before);
     SyncCut();

@@ -20,12 +20,19 @@ constexpr uint64_t kPlentyOfInodes = 4096;
 constexpr uint64_t kReservedInodes = 24;
 constexpr uint64_t kBytesPerInode = 8 << 20;
 constexpr int64_t kUnknownSizeBytes = int64_t{1} << 40;
+/// Elastic file systems report about 2^63 bytes, which leaves no room for arithmetic.
+constexpr uint64_t kLargestDiskBytes = uint64_t{1} << 53;
 constexpr uint64_t kQuotaBlock = 1024;  // the unit of limits in quotactl(2)
 
 uint64_t Left(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
 
 int64_t AtMost(int64_t bytes, uint64_t limit) {
   return static_cast<int64_t>(std::min(static_cast<uint64_t>(bytes), limit));
+}
+
+int64_t BytesOfBlocks(uint64_t blocks, uint64_t block_bytes) {
+  const uint64_t most_blocks = kLargestDiskBytes / std::max<uint64_t>(block_bytes, 1);
+  return static_cast<int64_t>(std::min(blocks, most_blocks) * block_bytes);
 }
 
 DiskRoom WithinInodes(DiskRoom room, uint64_t free_inodes) {
@@ -65,8 +72,8 @@ DiskRoom WithinQuota(DiskRoom room, const Quota& quota) {
 std::optional<DiskRoom> AskDiskRoom(const std::string& path) {
   struct statvfs space{};
   if (::statvfs(path.c_str(), &space) != 0) return std::nullopt;
-  DiskRoom room{.free_bytes = static_cast<int64_t>(space.f_bavail * space.f_frsize),
-                .total_bytes = static_cast<int64_t>(space.f_blocks * space.f_frsize)};
+  DiskRoom room{.free_bytes = BytesOfBlocks(space.f_bavail, space.f_frsize),
+                .total_bytes = BytesOfBlocks(space.f_blocks, space.f_frsize)};
   // ramfs and some FUSE file systems report no size. A write there fails when they are full.
   if (space.f_blocks == 0)
     room = {.free_bytes = kUnknownSizeBytes, .total_bytes = kUnknownSizeBytes};
