@@ -124,6 +124,8 @@ Result<Listening> ListenOn(const std::string& host, uint16_t port, int backlog) 
   Listening listening;
   const int error = ListenOnAll(found, backlog, &listening);
   if (error == 0 && listening.sockets.empty()) {
+    // "::" means every address of both families, also where the kernel has no IPv6.
+    if (host == "::") return ListenOn("0.0.0.0", port, backlog);
     return Error{ErrorCode::kFailedPrecondition, "this machine has no such address"};
   }
   if (error == 0) return listening;

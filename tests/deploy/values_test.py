@@ -1,6 +1,7 @@
 """What the chart makes of its values as people write them: in a file, with --set, in a chart that depends on it."""
 
 import json
+import re
 import shutil
 import unittest
 from typing import Any
@@ -25,6 +26,12 @@ def pod(objects: Objects, kind: str = "StatefulSet") -> Manifest:
     return dict(found["spec"]["template"]["spec"])
 
 
+def without_addresses(objects: Objects) -> dict[tuple[str, str], str]:
+    """Without the wildcard addresses, the checksum of the options that has them, and the ports' protocols."""
+    changed = r"'?(\[::\]|0\.0\.0\.0)(?=:)|(?<=092)'|\b[0-9a-f]{64}\b|\"appProtocol\": \"\w+\", "
+    return {key: re.sub(changed, "", json.dumps(one, sort_keys=True)) for key, one in objects.items()}
+
+
 class ValuesTest(unittest.TestCase):
     def test_values_of_the_released_chart_give_the_same_objects(self) -> None:
         for values in (OPEN, support.RELEASED_VALUES, {**CLOSED, "config": {"security.super_users": "User:admin"}},
@@ -34,7 +41,23 @@ class ValuesTest(unittest.TestCase):
             for one in now.values():
                 one["metadata"].pop("namespace", None)
             now["StatefulSet", "jangada"]["metadata"].pop("annotations", None)
-            self.assertEqual(now, render(values, chart=support.RELEASED_CHART))
+            self.assertEqual(without_addresses(now), without_addresses(render(values, chart=support.RELEASED_CHART)))
+
+    def test_every_port_listens_on_both_families(self) -> None:
+        data = json.dumps(render(EVERYTHING)["ConfigMap", "jangada"]["data"])
+        self.assertEqual(set(re.findall(r"\[::\]:(\d+)", data)), {"6092", "7092", "8092", "9092", "9094"})
+        self.assertNotIn("0.0.0.0", data)
+
+    def test_the_ports_with_tls_say_so_in_every_service(self) -> None:
+        every = {"peer": "tls", "grpc": "tls", "http": "https", "kafka": "tls", "kafka-external": "tls"}
+        secured = support.RELEASED_VALUES
+        modes_off = {"tls.http_mode": "off", "tls.kafka_mode": "off"}
+        for values, plain in [(secured, set()), ({**OPEN, "external": secured["external"]}, set(every)),
+                              ({**secured, "config": modes_off}, {"http", "kafka"}),
+                              ({**secured, "config": {"kafka.protocol": "SASL_PLAINTEXT"}}, {"kafka"})]:
+            found = {(port["targetPort"], port.get("appProtocol")) for (kind, _), one in render(values).items()
+                     if kind == "Service" for port in one["spec"]["ports"]}
+            self.assertEqual(found, {(port, None if port in plain else every[port]) for port in every})
 
     def test_a_bucket_gets_its_keys_from_a_secret_or_from_the_service_account(self) -> None:
         def mounted(objects: Objects) -> dict[str, Manifest]:

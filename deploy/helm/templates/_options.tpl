@@ -49,10 +49,10 @@
 {{- define "jangada.options" -}}
 {{- $options := dict
   "data_dir" "/var/lib/jangada"
-  "peer.listen" "0.0.0.0:6092"
-  "grpc.listen" "0.0.0.0:7092"
-  "http.listen" "0.0.0.0:8092"
-  "kafka.listen" "0.0.0.0:9092"
+  "peer.listen" "[::]:6092"
+  "grpc.listen" "[::]:7092"
+  "http.listen" "[::]:8092"
+  "kafka.listen" "[::]:9092"
   "allow_anonymous" .Values.allowAnonymous
   "cluster.admit_new_nodes" .Values.admitNewNodes
   "cluster.replace_lost_disks" .Values.replaceLostDisks -}}
@@ -93,14 +93,25 @@
 {{- end }}
 {{- end }}
 
-{{/* Takes the context and "grpc" or "http". Empty if that port speaks no TLS. */}}
+{{/* Takes the context and "peer", "grpc", "http" or "kafka". Empty if that port speaks no TLS. */}}
 {{- define "jangada.usesTls" -}}
 {{- $options := include "jangada.options" (first .) | fromYaml -}}
 {{- $mode := get $options (printf "tls.%s_mode" (last .)) | default "auto" | toString | trim | lower -}}
 {{- if eq $mode "auto" -}}
 {{- $mode = get $options "tls.mode" | toString | trim | lower -}}
 {{- end -}}
+{{- $protocol := get $options (printf "%s.protocol" (last .)) | default "auto" | toString | trim | lower -}}
+{{- if ne $protocol "auto" -}}
+{{- $mode = hasSuffix "ssl" $protocol | ternary "required" "off" -}}
+{{- end -}}
 {{- if and (include "jangada.tlsSecret" (first .)) (ne $mode "off") -}}
 true
+{{- end -}}
+{{- end }}
+
+{{/* Takes the same, and continues a Service's port. A mesh or a gateway would take "grpc" and "http" for plaintext. */}}
+{{- define "jangada.appProtocol" -}}
+{{- if include "jangada.usesTls" . -}}
+, appProtocol: {{ eq (last .) "http" | ternary "https" "tls" }}
 {{- end -}}
 {{- end }}

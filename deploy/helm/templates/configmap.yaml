@@ -25,6 +25,6 @@ data:
   {{- range until (int .Values.replicas) }}
   {{- $pod := printf "%s-%d" $name . }}
   {{- $port := eq $external.type "NodePort" | ternary (add $external.firstNodePort .) 9094 }}
-  {{ $pod }}.listeners: EXTERNAL={{ $protocol }}://0.0.0.0:9094/{{ replace "{pod}" $pod $external.host }}:{{ $port }}
+  {{ $pod }}.listeners: EXTERNAL={{ $protocol }}://[::]:9094/{{ replace "{pod}" $pod $external.host }}:{{ $port }}
   {{- end }}
   {{- end }}

@@ -1,5 +1,6 @@
 {{- $name := include "jangada.name" . -}}
 {{- $external := include "jangada.external" . | fromYaml -}}
+{{- $appProtocol := empty (include "jangada.tlsSecret" .) | ternary "" ", appProtocol: tls" -}}
 {{- if $external.type }}
 apiVersion: v1
 kind: Service
@@ -18,8 +19,8 @@ spec:
     {{- include "jangada.nodeLabels" . | nindent 4 }}
   ports:
     {{- $fixed := eq $external.type "NodePort" }}
-    - {name: grpc, port: 7092, targetPort: grpc{{ if $fixed }}, nodePort: {{ sub $external.firstNodePort 2 }}{{ end }}}
-    - {name: kafka, port: 9094, targetPort: kafka-external{{ if $fixed }}, nodePort: {{ sub $external.firstNodePort 1 }}{{ end }}}
+    - {name: grpc, port: 7092, targetPort: grpc{{ include "jangada.appProtocol" (list . "grpc") }}{{ if $fixed }}, nodePort: {{ sub $external.firstNodePort 2 }}{{ end }}}
+    - {name: kafka, port: 9094, targetPort: kafka-external{{ $appProtocol }}{{ if $fixed }}, nodePort: {{ sub $external.firstNodePort 1 }}{{ end }}}
 {{- range until (int .Values.replicas) }}
 {{- $pod := printf "%s-%d" $name . }}
 ---
@@ -40,6 +41,6 @@ spec:
   selector:
     statefulset.kubernetes.io/pod-name: {{ $pod }}
   ports:
-    - {name: kafka, port: 9094, targetPort: kafka-external{{ if $fixed }}, nodePort: {{ add $external.firstNodePort . }}{{ end }}}
+    - {name: kafka, port: 9094, targetPort: kafka-external{{ $appProtocol }}{{ if $fixed }}, nodePort: {{ add $external.firstNodePort . }}{{ end }}}
 {{- end }}
 {{- end }}

@@ -12,9 +12,9 @@ spec:
   selector:
     {{- include "jangada.nodeLabels" . | nindent 4 }}
   ports:
-    - {name: grpc, port: 7092, targetPort: grpc}
-    - {name: http, port: 8092, targetPort: http}
-    - {name: kafka, port: 9092, targetPort: kafka}
+    - {name: grpc, port: 7092, targetPort: grpc{{ include "jangada.appProtocol" (list . "grpc") }}}
+    - {name: http, port: 8092, targetPort: http{{ include "jangada.appProtocol" (list . "http") }}}
+    - {name: kafka, port: 9092, targetPort: kafka{{ include "jangada.appProtocol" (list . "kafka") }}}
 ---
 # This gives each pod its name, also before it is ready: the nodes must meet to become so.
 apiVersion: v1
@@ -31,5 +31,5 @@ spec:
     {{- include "jangada.nodeLabels" . | nindent 4 }}
   ports:
     {{- range list "peer" "grpc" "http" "kafka" }}
-    - {name: {{ . }}, port: {{ get $ports . }}, targetPort: {{ . }}}
+    - {name: {{ . }}, port: {{ get $ports . }}, targetPort: {{ . }}{{ include "jangada.appProtocol" (list $ .) }}}
     {{- end }}

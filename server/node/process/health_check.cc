@@ -11,9 +11,9 @@ namespace {
 /// /healthz itself waits 5 s for a thread that hangs.
 constexpr int64_t kPatienceUs = 8'000'000;
 
+/// A port at "::" serves IPv4 too, and ::1 is missing where IPv6 is turned off.
 std::string ReachableHost(const std::string& listen_host) {
-  if (listen_host == "0.0.0.0") return "127.0.0.1";
-  return listen_host == "::" ? "::1" : listen_host;
+  return listen_host == "0.0.0.0" || listen_host == "::" ? "127.0.0.1" : listen_host;
 }
 
 }  // namespace
