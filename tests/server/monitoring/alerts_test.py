@@ -208,7 +208,30 @@ class AlertsTest(unittest.TestCase):
         scope = "{" + ", ".join(f'{name}="${name}"' for name in variables[1:])
         for query in dashboard_queries():
             for metric in re.finditer(r"\b(up|(jangada|process)_\w+)\b", query):
-                self.assertTrue(query.startswith(scope, metric.end()), query)
+                if not metric[0].startswith("jangada_grpc_request"):  # the next test has those
+                    self.assertTrue(query.startswith(scope, metric.end()), query)
+
+    def test_the_dashboard_finds_one_clusters_grpc_calls_although_they_have_a_service_label_of_their_own(self) -> None:
+        latency, errors = (query for query in dashboard_queries() if "jangada_grpc_request" in query)
+
+        def node(instance: str, target: dict[str, str]) -> Series:
+            common = "".join(f'{label}="{value}", ' for label, value in target.items()) + f'instance="{instance}"'
+            # Prometheus renames a label that the target has too.
+            calls = f'{common}, {"exported_service" if "service" in target else "service"}="Log", method="Produce"'
+            return [{"series": f"jangada_build_info{{{common}}}", "values": ONE},
+                    {"series": f'jangada_grpc_requests_total{{{calls}, code="ABORTED"}}', "values": "0+60x30"},
+                    *({"series": f'jangada_grpc_request_duration_seconds_bucket{{{calls}, le="{bound}"}}',
+                       "values": "0+60x30"} for bound in ("100", "+Inf"))]
+
+        tests = []
+        for target in (OURS, {"job": "jangada"}):
+            series = node("ours", target) + [one for number, labels in enumerate(NEIGHBOURS)
+                                             for one in node(f"other{number}", labels)]
+            chosen = {"cluster": "", "namespace": "", "service": ""} | target
+            for query, expected in [(latency, {"{}": 99}), (errors, {'{code="ABORTED"}': 1})]:
+                filled = string.Template(query.replace("[1m]", "[5m]")).substitute(chosen)
+                tests.append(unit_test(series, f"round({filled})", expected))
+        self.passes(tests, rules=[])
 
     def test_the_queries_of_the_dashboard_are_valid(self) -> None:
         rules = [{"record": f"query{number}", "expr": query} for number, query in enumerate(dashboard_queries())]
