@@ -20,6 +20,7 @@ void StatusPublisher::Stop() { stopped_ = true; }
 
 void StatusPublisher::OnInCluster() {
   if (stopped_) return;
+  lone_rounds_left_ = kLoneRounds;
   first_rounds_left_ = kFirstRounds;
   rounds_since_full_ = kFullEveryRounds;
   context_.executor.Cancel(round_timer_);
@@ -70,9 +71,18 @@ void StatusPublisher::Round() {
   lag_news_.clear();
   TellEveryone(full ? Full() : News());
   on_round_();
-  const bool first = first_rounds_left_ > 0;
-  if (first) --first_rounds_left_;
-  round_timer_ = context_.executor.After(first ? kFirstRoundUs : kRoundUs, [this] { Round(); });
+  round_timer_ = context_.executor.After(NextPauseUs(), [this] { Round(); });
+}
+
+int64_t StatusPublisher::NextPauseUs() {
+  if (context_.metadata.Get()->nodes.size() > 1) lone_rounds_left_ = 0;
+  if (lone_rounds_left_ > 0) {
+    --lone_rounds_left_;
+    return kLoneRoundUs;
+  }
+  if (first_rounds_left_ == 0) return kRoundUs;
+  --first_rounds_left_;
+  return kFirstRoundUs;
 }
 
 void StatusPublisher::UpdateLinks() {

@@ -78,10 +78,14 @@ class StatusPublisher {
   /// between two of them it has heard what it lacks.
   static constexpr int64_t kFirstRoundUs = 250'000;
   static constexpr int kFirstRounds = 8;
+  /// The only node of a cluster has no leader to hear from, so quicker rounds come before those.
+  static constexpr int64_t kLoneRoundUs = 20'000;
+  static constexpr int kLoneRounds = 16;
   /// After a failover many groups change hands in one moment: they leave in one message.
   static constexpr int64_t kGatherUs = 3'000;
 
   void Round();
+  int64_t NextPauseUs();
   void UpdateLinks();
   void LogRoom(const storage::LogStore::Usage& usage);
   /// When the disk begins to hang, and when it ends, with how long it did.
@@ -102,6 +106,7 @@ class StatusPublisher {
   std::vector<LeaderHint> lag_news_;  // since the last round; at most one a second of each group
   uint64_t told_changes_ = 0;         // of the leader table, when it was told in full last
   int rounds_since_full_ = kFullEveryRounds;
+  int lone_rounds_left_ = 0;
   int first_rounds_left_ = 0;
   Executor::TimerId round_timer_ = 0;
   bool draining_ = false;
