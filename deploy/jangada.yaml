@@ -302,6 +302,12 @@ oidc:
   # Unit: URL; default: none
   console_url: ""
 
+topics:
+  # Written as retention.ms into each new topic that sets none; -1 keeps records for ever. Existing,
+  # internal, restored and mirrored topics do not get it. The same on all nodes.
+  # Unit: ms; default: none
+  default_retention_ms: ""
+
 groups:
   # Partitions of the topic that keeps consumer groups and their offsets; read once, when the first
   # group creates the topic.

@@ -103,6 +103,10 @@ struct Config {
 
   bool allow_anonymous = false;
 
+  struct Topics {
+    std::optional<int64_t> default_retention_ms;
+  } topics;
+
   struct Groups {
     int64_t partitions = 16;
     int64_t initial_rebalance_delay_ms = 3'000;

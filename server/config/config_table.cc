@@ -127,6 +127,15 @@ std::vector<Option> KafkaRows() {
   };
 }
 
+std::vector<Option> TopicsRows() {
+  return {
+      {"topics.default_retention_ms", "ms",
+       "Written as retention.ms into each new topic that sets none; -1 keeps records for ever. "
+       "Existing, internal, restored and mirrored topics do not get it. The same on all nodes.",
+       FIELD(topics.default_retention_ms), -1, kMaxInt},
+  };
+}
+
 std::vector<Option> GroupsRows() {
   return {
       {"groups.partitions", "number",
@@ -340,8 +349,9 @@ std::vector<Option> WatchRows() {
 const std::vector<Option>& OptionTable() {
   static const std::vector<Option> table = [] {
     std::vector<Option> rows;
-    for (auto* section : {NodeRows, ListenerRows, KafkaRows, TlsRows, SecurityRows, OidcRows,
-                          GroupsRows, RaftRows, StorageRows, ObjectStorageRows, WatchRows}) {
+    for (auto* section :
+         {NodeRows, ListenerRows, KafkaRows, TlsRows, SecurityRows, OidcRows, TopicsRows,
+          GroupsRows, RaftRows, StorageRows, ObjectStorageRows, WatchRows}) {
       for (Option& row : section()) rows.push_back(std::move(row));
     }
     return rows;

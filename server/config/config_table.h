@@ -23,7 +23,7 @@ using OptionField =
     std::variant<FieldOf<std::string>, FieldOf<int64_t>, FieldOf<bool>, FieldOf<Endpoint>,
                  FieldOf<std::optional<Endpoint>>, FieldOf<std::vector<SeedNode>>,
                  FieldOf<std::vector<std::string>>, FieldOf<std::vector<Config::NamedListener>>,
-                 FieldOf<std::vector<IssuerConfig>>>;
+                 FieldOf<std::vector<IssuerConfig>>, FieldOf<std::optional<int64_t>>>;
 
 struct Option {
   const char* key;

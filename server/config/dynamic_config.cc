@@ -30,6 +30,7 @@ constexpr auto kDynamicKeys = std::to_array<std::string_view>({
     "log.level",
     "metrics.per_partition",
     "storage.min_free_bytes",
+    "topics.default_retention_ms",
     "trash.min_free_bytes",
     "trash.retention_ms",
 });

@@ -139,6 +139,15 @@ Status Set(const Option& option, int64_t& field, const std::string& text) {
   return {};
 }
 
+Status Set(const Option& option, std::optional<int64_t>& field, const std::string& text) {
+  field.reset();
+  if (Trimmed(text).empty()) return {};
+  int64_t value = 0;
+  TRY(Set(option, value, text));
+  field = value;
+  return {};
+}
+
 Status Set(const Option&, bool& field, const std::string& text) {
   for (const auto& [yes, no] : {std::pair{"true", "false"}, {"yes", "no"}, {"on", "off"}}) {
     const bool is_yes = IsWord(Trimmed(text), yes);
@@ -272,6 +281,9 @@ std::string Text(const Option&, const std::string& field) { return field; }
 std::string Text(const Option& option, int64_t field) {
   if (option.special != nullptr && field == -1) return option.special;
   return std::to_string(field);
+}
+std::string Text(const Option& option, const std::optional<int64_t>& field) {
+  return field ? Text(option, *field) : "";
 }
 std::string Text(const Option&, bool field) { return field ? "true" : "false"; }
 std::string Text(const Option&, const Endpoint& field) { return field.ToString(); }

@@ -129,6 +129,10 @@ void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>>
   asked.replication_factor = create.replication_factor;
   asked.assignment = std::move(create.assignment);
   asked.configs = std::move(create.configs);
+  // Here, and not in the leader's plan, which mirrors share.
+  if (const std::optional<int64_t> retention_ms = context.host.DefaultRetentionMs()) {
+    asked.configs.try_emplace("retention.ms", std::to_string(*retention_ms));
+  }
   asked.validate_only = create.validate_only;
   request::Request request = std::move(asked);
   if (create.kind == TopicKind::kGroups) {

@@ -67,6 +67,8 @@ class ControllerHost {
                                       int32_t replication_factor) const = 0;
   /// By the options that the newest metadata gives this node, and what the nodes told last.
   virtual TrashPolicy CurrentTrashPolicy() const = 0;
+  /// The retention.ms of a topic that a client creates without one. nullopt: it gets none.
+  virtual std::optional<int64_t> DefaultRetentionMs() const { return std::nullopt; }
   /// Of this node. Placement assumes that the others have as many.
   virtual size_t ShardCount() const = 0;
   /// An upgrade is finalized after so long without trouble; negative: only by an operator.

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <string>
 
 #include "base/log_rate_limiter.h"
 #include "base/memory_budget.h"
@@ -62,6 +64,15 @@ struct HandlerContext {
       : broker(its_broker), options(its_options) {}
 
   int64_t NowUs() const { return options.now_us(); }
+  /// The settings of a new topic that is created with `configs`.
+  std::map<std::string, std::string> WithDefaults(
+      std::map<std::string, std::string> configs) const {
+    const int64_t retention_ms = default_retention_ms;
+    if (retention_ms != kNoDefaultRetention) {
+      configs.try_emplace("retention.ms", std::to_string(retention_ms));
+    }
+    return configs;
+  }
 
   Broker& broker;
   const KafkaOptions options;
@@ -69,6 +80,9 @@ struct HandlerContext {
   std::atomic<bool> auto_create_topics{options.auto_create_topics};
   std::atomic<int32_t> default_partitions{options.default_partitions};
   std::atomic<int32_t> default_replicas{options.default_replicas};
+  /// The retention.ms that the broker writes into a new topic that sets none, to tell clients.
+  static constexpr int64_t kNoDefaultRetention = -2;
+  std::atomic<int64_t> default_retention_ms{kNoDefaultRetention};
   /// What fetches hold for all connections until it has left.
   AnswerBudget fetch_bytes{options.max_fetch_bytes_in_flight};
   std::atomic<uint64_t> connections = 0;  // that were opened

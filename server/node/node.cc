@@ -65,7 +65,10 @@ RunHistory::Run PresentRun(const Executor& clock) {
   return run;
 }
 
-void SetTopicDefaults(const Config::Kafka& config, kafka::HandlerContext& handlers) {
+void SetTopicDefaults(const Config& all, kafka::HandlerContext& handlers) {
+  const Config::Kafka& config = all.kafka;
+  handlers.default_retention_ms =
+      all.topics.default_retention_ms.value_or(kafka::HandlerContext::kNoDefaultRetention);
   handlers.auto_create_topics = config.auto_create_topics;
   handlers.default_partitions = static_cast<int32_t>(config.default_partitions);
   handlers.default_replicas =
@@ -284,7 +287,7 @@ void Node::Impl::Reconfigure(const Config& before, const Config& now) {
   store->SetMinFreeBytes(MinFreeBytes(now));
   cleaner->cleaner().SetMaxBytesPerSecond(now.compaction.max_bytes_per_second);
   self_check->OnConfig(now);
-  SetTopicDefaults(now.kafka, kafka_dispatcher->shared());
+  SetTopicDefaults(now, kafka_dispatcher->shared());
   kafka_listener->SetConnectionLimits(now.kafka.max_connections,
                                       now.kafka.max_connections_per_address);
 }
@@ -388,7 +391,7 @@ Status Node::Impl::OpenListeners() {
                           .quota_admin = local_quotas.get(),
                           .workers = &workers,
                           .check_serving = [this] { return services->CheckServing(); }});
-  SetTopicDefaults(config.kafka, kafka_dispatcher->shared());
+  SetTopicDefaults(config, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;
   listener.max_request_bytes = static_cast<size_t>(config.kafka.max_request_bytes);

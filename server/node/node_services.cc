@@ -337,6 +337,10 @@ Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::strin
       replication_factor);
 }
 
+std::optional<int64_t> NodeServices::DefaultRetentionMs() const {
+  return running_config()->topics.default_retention_ms;
+}
+
 // These two do not use running_config(): a node may lead the controller before it is current.
 TrashPolicy NodeServices::CurrentTrashPolicy() const {
   const RunningConfig config(config_, metadata_.Get()->cluster_configs);

@@ -142,6 +142,7 @@ class NodeServices final : public ReplicasObserver,
   Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                               int32_t replication_factor) const override;
   TrashPolicy CurrentTrashPolicy() const override;
+  std::optional<int64_t> DefaultRetentionMs() const override;
   size_t ShardCount() const override { return replicas_->hosts().size(); }
   int64_t FinalizeUpgradeAfterUs() const override;
   void OnRefused(const Error& error) override { Fatal(error); }

@@ -15,7 +15,7 @@ class OneNodeTest(ClusterCase):
                 "log.levle=warn": "did you mean log.level?",
                 "retention.ms=1": "jangada topic alter",
                 "auto.create.topics.enable=false": "here the option is kafka.auto_create_topics",
-                "log.retention.hours=1": "--set retention.ms=",
+                "log.retention.bytes=1": "--set retention.bytes=",
                 "log.level=loud": "is none of trace",
                 "log.level": "key=value",
                 "kafka.default_partitions=0": "from 1 to 10000",

@@ -166,7 +166,7 @@ void HandleCreateTopics(Call<CreateTopicsRequest> call) {
     const bool is_default = topics[i].assignments.empty() && topics[i].replication_factor == -1 &&
                             work->call.shared().default_replicas <= 0;
     if (is_default) create.replication_factor = kDefaultReplicas;
-    TakeConfigs(create.configs, answer);
+    TakeConfigs(work->call.shared().WithDefaults(create.configs), answer);
     work->call.broker().CreateTopic(
         std::move(create), [work, left, answer, i](const Result<Uuid>& id) {
           if (id.ok()) {

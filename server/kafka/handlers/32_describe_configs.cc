@@ -59,16 +59,30 @@ Config Describe(TopicConfigRow row, const DescribeConfigsRequest& request,
   return config;
 }
 
+/// "DEFAULT://a:9092,EXTERNAL://b:9094"
+std::string ListenersOf(const NodeInfo& node) {
+  std::string text = "DEFAULT://" + node.kafka.ToString();
+  for (const auto& [name, address] : node.kafka_listeners) {
+    text += "," + name + "://" + address.ToString();
+  }
+  return text;
+}
+
 void DescribeNode(const Call<DescribeConfigsRequest>& call, const Resource& asked,
                   DescribeConfigsResponse::Result* result) {
+  const ClusterMetadataPtr metadata = call.broker().metadata();
   std::map<std::string, std::string> rows = {
       {"auto.create.topics.enable", call.shared().auto_create_topics.load() ? "true" : "false"},
-      {"default.replication.factor",
-       std::to_string(DefaultReplicas(call.shared(), *call.broker().metadata()))},
+      {"default.replication.factor", std::to_string(DefaultReplicas(call.shared(), *metadata))},
       {"delete.topic.enable", "true"},
       {"num.partitions", std::to_string(call.shared().default_partitions.load())},
   };
-  for (const TopicConfigRow& row : DescribeTopicConfig({})) {  // what a topic has that sets nothing
+  for (const auto& [id, node] : metadata->nodes) {
+    const bool is_asked = std::to_string(id.value()) == asked.name;
+    if (is_asked && node.kafka.port != 0) rows["advertised.listeners"] = ListenersOf(node);
+  }
+  // What a new topic has that sets nothing.
+  for (const TopicConfigRow& row : DescribeTopicConfig(call.shared().WithDefaults({}))) {
     if (row.name == "retention.ms") rows["log.retention.ms"] = row.value;
     if (row.name == "max.message.bytes") rows["message.max.bytes"] = row.value;
     if (row.name == "min.insync.replicas") rows[row.name] = row.value;

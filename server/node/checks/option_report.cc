@@ -36,6 +36,7 @@ constexpr auto kSharedKeys = std::to_array<std::string_view>({
     "security.acls",
     "security.allow_everyone_if_no_acl",
     "security.authentication",
+    "topics.default_retention_ms",
     "trash.retention_ms",
 });
 

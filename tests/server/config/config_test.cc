@@ -225,9 +225,9 @@ TEST(ConfigTest, UnknownKeyIsRefusedWithTheNearestOne) {
 
 TEST(ConfigTest, KafkasNamesLeadToOurs) {
   EXPECT_THAT(
-      FromYaml("num.partitions: 3\nlog.retention.hours: 1\nzookeeper.connect: a\n").problems,
+      FromYaml("num.partitions: 3\nlog.retention.bytes: 1\nzookeeper.connect: a\n").problems,
       ElementsAre(HasSubstr("here the option is kafka.default_partitions."),
-                  HasSubstr("--set retention.ms="), HasSubstr("is not needed here")));
+                  HasSubstr("--set retention.bytes="), HasSubstr("is not needed here")));
   for (const KafkaName& name : KafkaNames()) {
     const auto count = [](std::string_view key) {
       return std::ranges::count(OptionTable(), key, &Option::key);

@@ -70,8 +70,8 @@ TEST_F(EnvironmentTest, KafkasVariablesAreLedToOurs) {
     EXPECT_THAT(Load({"JANGADA_SET_" + name + "NUM_PARTITIONS=3"}).problems,
                 ElementsAre(HasSubstr("JANGADA_SET_KAFKA_DEFAULT_PARTITIONS")));
   }
-  EXPECT_THAT(Load({"JANGADA_SET_LOG_RETENTION_HOURS=1"}).problems,
-              ElementsAre(HasSubstr("retention.ms")));
+  EXPECT_THAT(Load({"JANGADA_SET_LOG_RETENTION_BYTES=1"}).problems,
+              ElementsAre(HasSubstr("retention.bytes")));
 }
 
 TEST_F(EnvironmentTest, QuotesThatAnEnvFileHasKeptAreNamed) {
