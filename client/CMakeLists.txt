@@ -110,9 +110,9 @@ jangada_library(jangada_cli_cert COLD
   PRIVATE nlohmann_json::nlohmann_json)
 jangada_library(jangada_cli_dev COLD
   SOURCES cli/dev/cluster.cc cli/dev/dev_command.cc cli/dev/fault_injector.cc cli/dev/network.cc cli/dev/scratch_directory.cc
-    cli/dev/supervisor.cc cli/dev/variables.cc
+    cli/dev/settings.cc cli/dev/signals.cc cli/dev/supervisor.cc cli/dev/variables.cc
   PUBLIC jangada_cli
-  PRIVATE Boost::headers nlohmann_json::nlohmann_json)
+  PRIVATE jangada_cli_cert Boost::headers nlohmann_json::nlohmann_json)
 add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert jangada_cli_dev jangada_cli_mirror jangada_abseil gRPC::grpc++ ${JANGADA_ALLOCATOR})
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)

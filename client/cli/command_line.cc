@@ -87,6 +87,7 @@ class Run {
     const Status parsed =
         ParseArguments(found->path, found->command->arguments, options, found->rest);
     if (!parsed.ok()) return Fail(parsed.error(), help);
+    if (found->path == "dev") WarnOfClientOptions(options, found->rest);
     return Execute(*found->command, found->path);
   }
 
@@ -127,6 +128,18 @@ class Run {
       if (is_named) TRY(added);
     }
     return options;
+  }
+
+  /// `jangada dev` makes its own cluster, so no option about reaching one applies.
+  void WarnOfClientOptions(const std::vector<Option>& options,
+                           const std::vector<std::string>& words) const {
+    for (size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
+      const Option* option = FindOption(global_options_, words[i]);
+      if (option != nullptr && option->names != "-o,--output") {
+        std::cerr << "jangada dev: warning: " + NamesOf(*option).back() + " is ignored\n";
+      }
+      if (TakesNextWord(options, words[i])) ++i;
+    }
   }
 
   int Execute(const Command& command, const std::string& path) {

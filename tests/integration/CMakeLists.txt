@@ -19,6 +19,13 @@ jangada_python_test(compaction_integration_test FILE compaction_test.py LABELS i
 jangada_python_test(transactions_integration_test FILE transactions_test.py LABELS integration)
 jangada_python_test(cut_links_test LABELS integration downloads)
 jangada_python_test(dev_test FILE dev_test.py::LifeTest LABELS integration)
+jangada_python_test(dev_signals_test FILE dev_test.py::SignalTest LABELS integration)
+jangada_python_test(dev_options_test LABELS integration)
+jangada_python_test(default_retention_test LABELS integration downloads)
+add_library(odd_machine SHARED odd_machine.cc)
+set_target_properties(odd_machine PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+target_link_libraries(odd_machine PRIVATE jangada_options)
+jangada_python_test(odd_machines_test LABELS integration extended)
 jangada_python_test(balance_drain_test FILE balance_test.py::DrainTest LABELS integration)
 foreach(test access_control cluster_config cut_off erase kafka_listeners libraries nearest_replica quota released_bucket
     shard_threads status tls_ports trash upgrade)

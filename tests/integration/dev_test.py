@@ -1,13 +1,17 @@
-"""`jangada dev` leaves nothing behind however it ends, and each fault does to the nodes what its line says."""
+"""`jangada dev` leaves only a failed run's logs, signals arrive once, and each fault does what its line says."""
 
 import fcntl
+import json
 import os
 import pathlib
 import pty
+import re
 import signal
 import socket
 import struct
 import subprocess
+import sys
+import tempfile
 import termios
 import time
 import unittest
@@ -15,12 +19,25 @@ import unittest
 from tests.fixture.dev_run import DevRun, state_of
 from tests.fixture.local_cluster import BIN, wait_until
 
+# Prints each SIGINT, until a SIGTERM. Both are taken in the order in which `jangada dev` passes them on.
+PRINT_SIGNALS = """
+import os, signal, sys
+if sys.argv[1:]:
+    os.setpgid(0, 0)
+wanted = [signal.SIGINT, signal.SIGTERM]
+signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
+print("began", flush=True)
+while (got := signal.sigwaitinfo(wanted)).si_signo == signal.SIGINT:
+    print("SIGINT from", "dev" if got.si_pid == os.getppid() else "outside", flush=True)
+"""
+
 
 class DevCase(unittest.TestCase):
     def assert_ends_cleanly(self, run: DevRun, exit_code: int, processes: set[int]) -> None:
         self.assertEqual(run.process.wait(120), exit_code, run.output())
         self.assertEqual([pid for pid in processes if state_of(pid)], [])
-        self.assertEqual(list(run.temporary.iterdir()), [])
+        kept = re.findall(r"logs are kept in (\S+)", run.output())
+        self.assertEqual(([str(path) for path in run.temporary.iterdir()], len(kept)), (kept, int(exit_code != 0)))
 
 
 class LifeTest(DevCase):
@@ -79,8 +96,109 @@ class LifeTest(DevCase):
             self.assert_ends_cleanly(run, 1, {node})
             self.assertIn("node 1 exited unexpectedly with code 137", run.output())
 
+    def test_the_logs_of_failed_runs_are_kept_within_bounds(self) -> None:
+        script = 'read -r _; for log in "$TMPDIR"/jangada-dev-*/node-1.log; do seq 999999 >>"$log"; done; exit 3'
+        with DevRun("--faults", "kill", "--calm", "1h", "--", "sh", "-c", script, stdin=subprocess.PIPE) as run:
+            earlier = [run.temporary / f"jangada-logs-{age}" for age in range(12)]
+            for age, folder in enumerate(earlier):
+                folder.mkdir()
+                if age < 11:  # the oldest is not ours
+                    (folder / "made-by-jangada-dev").touch()
+                os.utime(folder, (0, 1000 - age))
+            run.process.communicate(b"\n", timeout=300)
+            where, count = run.output().splitlines()[-2:]
+            self.assertIn("0 faults", count)
+            kept = pathlib.Path(where.removeprefix("jangada dev: the nodes' logs are kept in "))
+            self.assertEqual(set(run.temporary.iterdir()), {kept, *earlier[:9], earlier[11]})
+            log = (kept / "node-1.log").read_text()
+            self.assertIn("\n999999\n", log)
+            self.assertLessEqual(len(log), 4 << 20)
+
+    def test_with_a_command_json_is_the_first_line_of_stdout_so_that_a_pipe_can_hold_the_cluster(self) -> None:
+        done = subprocess.run([BIN / "jangada", "dev", "-o", "json", "--", "cat"], input="last\n", text=True,
+                              capture_output=True, check=True, timeout=300)
+        line, last = done.stdout.splitlines()
+        self.assertEqual((os.path.exists(json.loads(line)["directory"]), last), (False, "last"))
+
+    def test_in_the_background_it_outlives_its_shell(self) -> None:
+        with subprocess.Popen(["sh", "-c", '"$0" dev -o json & echo $! >&2', BIN / "jangada"], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as shell:
+            assert shell.stdout and shell.stderr
+            pid = int(shell.stderr.readline())
+            self.addCleanup(wait_until, lambda: not state_of(pid), 120, "the end of the run")
+            self.addCleanup(os.kill, pid, signal.SIGTERM)
+            grpc = json.loads(shell.stdout.readline())["grpc"]
+        subprocess.run([BIN / "jangada", "-b", grpc, "topic", "create", "later", "--timeout", "2m"], check=True)
+
+
+class SignalTest(DevCase):
+    def start(self, *words: str) -> DevRun:
+        run = self.enterContext(DevRun("--", sys.executable, "-c", PRINT_SIGNALS, *words, start_new_session=True))
+        run.await_output("began")
+        # Also a round trip: `jangada dev` has finished starting its children.
+        run.process.send_signal(signal.SIGINT)
+        run.await_output("SIGINT from dev")
+        return run
+
+    def senders(self, run: DevRun) -> list[str]:
+        run.process.terminate()
+        self.assertEqual(run.process.wait(120), 0, run.output())
+        return re.findall(r"SIGINT from (\w+)", run.output())[1:]
+
+    def test_a_signal_to_the_group_arrives_once(self) -> None:
+        run = self.start()
+        run.process.send_signal(signal.SIGSTOP)  # or its signal could merge with the first
+        wait_until(lambda: state_of(run.process.pid) == "T", 120, "the stop")
+        os.killpg(run.process.pid, signal.SIGINT)
+        run.await_output("SIGINT from outside")
+        run.process.send_signal(signal.SIGCONT)
+        self.assertEqual(self.senders(run), ["outside"])
+
+    def test_a_command_that_has_left_the_group_gets_its_signals(self) -> None:
+        run = self.start("own-group")
+        os.killpg(run.process.pid, signal.SIGINT)
+        run.await_output(r"(SIGINT from dev\n){2}")
+        self.assertEqual(self.senders(run), ["dev"])
+
+    def test_no_helper_can_be_taken_for_jangada_by_its_name(self) -> None:
+        run = self.start()
+
+        def namesakes() -> list[int]:
+            return [pid for pid in run.children() if pathlib.Path(f"/proc/{pid}/comm").read_text() == "jangada\n"
+                    or b"\0dev\0" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()]
+
+        wait_until(lambda: not namesakes(), 120, "other names")
+
+    def test_ctrl_c_ends_a_shell_loop(self) -> None:
+        loop = 'for seed in 1 2; do "$0" dev -- sh -c "echo seed $seed; exec sleep $((600 * (2 - seed)))"; done'
+        with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
+                ["env", "--default-signal=INT", f"TMPDIR={folder}", "bash", "-c", loop, BIN / "jangada"], text=True,
+                stdout=subprocess.PIPE, start_new_session=True) as shell:
+            assert shell.stdout
+            self.assertEqual(shell.stdout.readline(), "seed 1\n")
+            os.killpg(shell.pid, signal.SIGINT)
+            self.assertEqual((shell.communicate(timeout=300)[0], shell.returncode), ("", -signal.SIGINT))
+
 
 class FaultTest(DevCase):
+    def test_a_killed_consumer_leaves_its_group_although_the_coordinator_keeps_changing(self) -> None:
+        with DevRun("--faults", "kill-all", "--calm", "5s") as run:
+            run.cli("produce", "orders", "--create", "--value", "first")
+            with subprocess.Popen(["kcat", "-quE", "-b", run.addresses()["kafka"], "-X", "session.timeout.ms=45000",
+                                   "-X", "auto.offset.reset=earliest", "-G", "billing", "orders"],
+                                  stdout=subprocess.PIPE) as consumer:
+                assert consumer.stdout
+                first = consumer.stdout.readline()
+                consumer.kill()
+            self.assertEqual(first, b"first\n")
+
+            def members() -> list[object]:
+                return list(json.loads(run.cli("group", "describe", "billing", "-o", "json"))["members"])
+
+            self.assertEqual(len(members()), 1)
+            wait_until(lambda: not members(), 300, "the end of the session", pause_seconds=2)
+            self.assertIn("no faults for 70 s", run.output())
+
     def meet(self, fault: str) -> tuple[str, list[str]]:
         """Returns the line of a fault that did not aim at the controller, and the nodes' logs once it is over."""
         with DevRun("--nodes", "3", "--faults", fault, "--calm", "1s", "--seed", "1") as run:

@@ -12,6 +12,10 @@
 namespace jangada::client::cert {
 
 inline constexpr int32_t kAuthorityDays = 3650;
+// The defaults of tls.node_subjects and security.super_users name these.
+inline constexpr char kNodeUnit[] = "jangada-nodes";
+inline constexpr char kAdminUnit[] = "jangada-admins";
+inline constexpr char kAdminName[] = "admin";
 
 struct Identity {
   x509::Certificate certificate;

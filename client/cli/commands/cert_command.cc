@@ -21,9 +21,6 @@ using cert::Holder;
 using cert::Identity;
 using Names = std::vector<std::string>;
 
-// The defaults of tls.node_subjects and security.super_users name these two.
-constexpr char kNodeUnit[] = "jangada-nodes";
-constexpr char kAdminUnit[] = "jangada-admins";
 constexpr size_t kMaxNameBytes = 64;  // of a common name: RFC 5280, appendix A
 constexpr char kJson[] =
     R"({"certificates": [{"file": "string", "subject": "string", "expires": "string", )"
@@ -52,7 +49,7 @@ Status CheckName(const std::string& name) {
 /// [NAME=]HOST[,HOST...]
 Result<Holder> ParseNode(const std::string& text) {
   const size_t equals = text.find('=');
-  Holder node{.name = "", .unit = kNodeUnit};
+  Holder node{.name = "", .unit = cert::kNodeUnit};
   std::istringstream hosts(text.substr(equals + 1) + ",localhost,127.0.0.1,::1");
   for (std::string host; std::getline(hosts >> std::ws, host, ',');) {
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
@@ -88,7 +85,8 @@ Result<std::map<std::string, Holder>> Plan(const Values& values, const Folder& f
   // The administrator's folder may have been moved away on purpose, so only a bare command makes it
   // again.
   const bool is_bare = values.nodes.empty() && values.clients.empty();
-  if (is_bare || !folder.HasAuthority()) TRY(add("admin", {.name = "admin", .unit = kAdminUnit}));
+  if (is_bare || !folder.HasAuthority())
+    TRY(add("admin", {.name = cert::kAdminName, .unit = cert::kAdminUnit}));
   for (const std::string& text : values.nodes) {
     TRY_ASSIGN(const Holder node, ParseNode(text));
     TRY(add(node.name, node));

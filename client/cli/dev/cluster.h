@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "client/cli/dev/network.h"
+#include "client/cli/dev/settings.h"
 #include "client/cli/dev/supervisor.h"
 #include "client/cli/machine/system.h"
 #include "jangada/cluster.h"
@@ -22,13 +23,22 @@ struct ClusterState {
   std::vector<PartitionStateView> partitions;
 };
 
+struct Layout {
+  int32_t nodes = 1;
+  // The first node's; each further node has the next one. 0: free ports.
+  int32_t grpc_port = 0;
+  int32_t kafka_port = 0;
+  bool is_relayed = false;  // clients reach the nodes through the relay
+};
+
 class Cluster {
  public:
-  Cluster(Supervisor& supervisor, std::filesystem::path directory)
-      : supervisor_(supervisor), directory_(std::move(directory)) {}
+  Cluster(Supervisor& supervisor, std::filesystem::path directory, NodeSettings settings)
+      : supervisor_(supervisor), directory_(std::move(directory)), settings_(std::move(settings)) {}
 
-  /// Starts the nodes and waits until they serve. `is_relayed`: they advertise ports of the relay.
-  Status Create(int32_t node_count, Network& network, bool is_relayed);
+  /// Starts the nodes, with certificates if the settings need them, and waits until they serve.
+  /// kInvalidArgument: the server refuses the settings.
+  Result<ClusterState> Create(const Layout& layout, Network& network);
 
   /// REQUIRES: these nodes are stopped.
   Status Start(const std::vector<int32_t>& ids);
@@ -44,6 +54,8 @@ class Cluster {
   /// The advertised addresses, separated by commas.
   std::string Bootstrap(Api api) const;
   std::string ConsoleUrl() const;
+  /// The directory of the administrator's certificate. Empty: the gRPC API has no TLS.
+  std::string AdminTlsDir() const;
 
  private:
   struct Node {
@@ -54,12 +66,21 @@ class Cluster {
   };
 
   std::string PathOf(const Node& node) const;
-  std::vector<std::string> SettingsOf(const Node& node) const;
+  Status ReservePorts(const Layout& layout, Network& network);
+  Status CheckSettings();
+  /// What `jangada-server --print-config` prints for the first node.
+  Result<std::string> PrintConfig();
+  Program ServerOf(const Node& node) const;
 
   Supervisor& supervisor_;
   const std::filesystem::path directory_;
+  const NodeSettings settings_;
+  const std::filesystem::path certificates_ = directory_ / "certificates";
   const std::filesystem::path server_ = ServerProgram();
   std::vector<Node> nodes_;
+  bool has_certificates_ = false;
+  bool grpc_has_tls_ = false;
+  bool http_has_tls_ = false;
 };
 
 }  // namespace jangada::client::dev

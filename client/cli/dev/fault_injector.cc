@@ -1,9 +1,12 @@
 #include "client/cli/dev/fault_injector.h"
 
+#include <algorithm>
 #include <csignal>
 #include <iostream>
 
 #include "client/cli/context.h"
+#include "client/cli/input/internal_topics.h"
+#include "client/cli/output/output.h"
 #include "client/cli/parser/values.h"
 
 namespace jangada::client::dev {
@@ -15,6 +18,12 @@ constexpr int64_t kPauseMs = 4'000;
 constexpr int64_t kCutMs = 1'000;
 /// A cut that has met no request goes on for up to this long.
 constexpr int64_t kLongestCutMs = 5'000;
+/// A new coordinator begins every member's session again, and a restarted one every transaction's
+/// time-out. So a dead client holds the others back until one coordinator has lasted for that long:
+/// by default 45 s and 60 s.
+constexpr int64_t kRestMs = 70'000;
+/// A rest follows the first round that ends after this long.
+constexpr int64_t kLeastBetweenRestsUs = 30'000'000;
 
 struct Leader {
   int32_t id;
@@ -35,13 +44,30 @@ Leader PickLeader(const ClusterState& state, uint64_t random) {
 }  // namespace
 
 Status FaultInjector::Run(int64_t calm_ms) {
+  rested_at_us_ = NowUs();
   for (;;) {
     TRY(cluster_.Sleep(calm_ms));
     if (schedule_.kinds().empty()) continue;
     TRY(AwaitRecovery());  // for the present leaders
     TRY(Inject(schedule_.Next()));
     TRY(AwaitRecovery());
+    TRY(RestIfDue(calm_ms));
   }
+}
+
+Status FaultInjector::RestIfDue(int64_t calm_ms) {
+  const bool moves_coordinators = schedule_.kinds() != std::vector{FaultKind::kCut};
+  const bool has_coordinators = std::ranges::any_of(
+      state_.partitions, [](const auto& one) { return IsInternalTopic(one.where.topic); });
+  if (!moves_coordinators || !has_coordinators || calm_ms >= kRestMs ||
+      !schedule_.is_between_rounds() || NowUs() - rested_at_us_ < kLeastBetweenRestsUs) {
+    return {};
+  }
+  std::cerr << "jangada dev: no faults for " + std::to_string(kRestMs / 1000) +
+                   " s, so that dead consumers and producers can time out\n";
+  TRY(cluster_.Sleep(kRestMs - calm_ms));
+  rested_at_us_ = NowUs();
+  return {};
 }
 
 Status FaultInjector::Inject(const Fault& fault) {

@@ -1,6 +1,6 @@
 // FaultInjector: carries out a schedule, one fault at a time, and reports each on stderr. After a
-// fault the cluster recovers fully and is then left in peace for a while. On the supervisor's
-// thread.
+// fault the cluster recovers fully and is then left in peace for a while, and now and then for
+// longer than a session or a transaction's time-out. On the supervisor's thread.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +27,7 @@ class FaultInjector {
   std::string Summary() const;
 
  private:
+  Status RestIfDue(int64_t calm_ms);
   Status Inject(const Fault& fault);
   Status Kill(const std::vector<int32_t>& ids);
   Status RestartEach();
@@ -40,6 +41,7 @@ class FaultInjector {
   FaultSchedule schedule_;
   ClusterState state_;          // when it was last healthy
   int64_t fault_began_ms_ = 0;  // since 1970
+  int64_t rested_at_us_ = 0;
   std::map<FaultKind, int64_t> counts_;
 };
 

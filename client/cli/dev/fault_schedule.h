@@ -44,6 +44,7 @@ class FaultSchedule {
     return {kind, random_.Next()};
   }
 
+  bool is_between_rounds() const { return round_.empty(); }
   const std::vector<FaultKind>& kinds() const { return kinds_; }
   uint64_t seed() const { return seed_; }
 

@@ -10,6 +10,7 @@
 #include <boost/asio/write.hpp>
 #include <chrono>
 #include <list>
+#include <string>
 #include <thread>
 #include <utility>
 
@@ -117,8 +118,9 @@ void Accept(tcp::acceptor& port, uint16_t node_port, CutState& cuts) {
   });
 }
 
-Error NoPort(const error_code& error) {
-  return {ErrorCode::kIoError, "cannot open a port at 127.0.0.1: " + error.message()};
+Error NoPort(uint16_t wanted, const error_code& error) {
+  const std::string which = wanted == 0 ? "a port" : "port " + std::to_string(wanted);
+  return {ErrorCode::kIoError, "cannot open " + which + " at 127.0.0.1: " + error.message()};
 }
 
 }  // namespace
@@ -139,23 +141,25 @@ Network::~Network() {
   impl_->thread.join();
 }
 
-Result<uint16_t> Network::ReservePort() {
+Result<uint16_t> Network::ReservePort(uint16_t wanted) {
   tcp::acceptor& port = impl_->ports.emplace_back(impl_->io);
   error_code error;
   port.open(tcp::v4(), error);
-  if (!error) port.bind(Loopback(0), error);
+  // The connections of the last run may linger at a fixed port.
+  if (!error) port.set_option(tcp::acceptor::reuse_address(wanted != 0), error);
+  if (!error) port.bind(Loopback(wanted), error);
   // With this option on both sockets, the node can bind the port too, since ours does not listen.
   if (!error) port.set_option(tcp::acceptor::reuse_address(true), error);
-  if (error) return NoPort(error);
+  if (error) return NoPort(wanted, error);
   return port.local_endpoint(error).port();
 }
 
-Result<uint16_t> Network::RelayTo(uint16_t node_port, Api api) {
-  TRY_ASSIGN(const uint16_t number, ReservePort());
+Result<uint16_t> Network::RelayTo(uint16_t node_port, Api api, uint16_t wanted) {
+  TRY_ASSIGN(const uint16_t number, ReservePort(wanted));
   tcp::acceptor& port = impl_->ports.back();
   error_code error;
   port.listen(tcp::acceptor::max_listen_connections, error);
-  if (error) return NoPort(error);
+  if (error) return NoPort(wanted, error);
   CutState& state = impl_->cuts[static_cast<size_t>(api)];
   asio::post(impl_->io, [&port, node_port, &state] { Accept(port, node_port, state); });
   return number;

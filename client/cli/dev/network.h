@@ -19,11 +19,11 @@ class Network {
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;
 
-  /// A free port at which a node can listen. The kernel gives it to nobody else, even while that
-  /// node is down.
-  Result<uint16_t> ReservePort();
-  /// A free port whose connections are relayed to `node_port`.
-  Result<uint16_t> RelayTo(uint16_t node_port, Api api);
+  /// A port at which a node can listen: `wanted`, or a free one for 0. The kernel picks it for
+  /// nobody else, even while that node is down.
+  Result<uint16_t> ReservePort(uint16_t wanted = 0);
+  /// Such a port, whose connections are relayed to `node_port`.
+  Result<uint16_t> RelayTo(uint16_t node_port, Api api, uint16_t wanted = 0);
 
   /// While this is on, requests pass, and their connections are reset in place of the answer.
   void SetCutting(bool on);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 
 #include "base/result.h"
 
@@ -19,6 +20,10 @@ class ScratchDirectory {
   /// Below $TMPDIR or /tmp. Call it once.
   Status Create();
   const std::filesystem::path& path() const { return path_; }
+
+  /// Moves the ends of its *.log files to a new directory beside it, and removes the oldest of
+  /// those. nullopt: there is no log, or no directory can be made. REQUIRES: nobody writes them.
+  std::optional<std::filesystem::path> KeepLogs();
 
  private:
   std::filesystem::path path_;

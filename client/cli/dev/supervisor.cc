@@ -3,10 +3,11 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <atomic>
+#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -14,6 +15,7 @@
 #include <iterator>
 #include <utility>
 
+#include "client/cli/dev/signals.h"
 #include "client/cli/machine/system.h"
 #include "client/cli/output/exit_code.h"
 #include "client/cli/output/output.h"
@@ -25,28 +27,6 @@ constexpr int kPollMs = 10;
 // A shell's exit codes for a program that it cannot run.
 constexpr int kCannotExecute = 126;
 constexpr int kCannotFind = 127;
-
-std::atomic<int> last_signal = 0;
-std::atomic<int> signal_to_forward = 0;
-
-void OnSignal(int signal, siginfo_t* info, void*) {
-  last_signal = signal;
-  // A terminal sends Ctrl-C to the command too, for which a second one may mean "do not clean up".
-  if (info->si_code != SI_KERNEL || signal == SIGHUP) signal_to_forward = signal;
-}
-
-/// Unlike StopSignal's, these handlers stay: no second signal may end us before we have cleaned up.
-void CatchSignals() {
-  struct sigaction action{};
-  sigaction(SIGHUP, nullptr, &action);
-  const bool is_under_nohup = action.sa_handler == SIG_IGN;
-  action.sa_sigaction = OnSignal;
-  action.sa_flags = SA_SIGINFO | SA_RESTART;
-  for (const int signal : {SIGINT, SIGTERM, SIGQUIT}) sigaction(signal, &action, nullptr);
-  if (!is_under_nohup) sigaction(SIGHUP, &action, nullptr);
-  (void)std::signal(SIGPIPE, [](int) {});  // the command would inherit SIG_IGN
-  (void)std::signal(SIGCHLD, SIG_DFL);     // if it is ignored, the kernel discards exit codes
-}
 
 std::set<pid_t> ListChildren() {
   std::ifstream list("/proc/thread-self/children");
@@ -77,6 +57,7 @@ Supervisor::Supervisor() : inherited_children_(ListChildren()) {
 }
 
 Supervisor::~Supervisor() {
+  if (witness_socket_ >= 0) close(witness_socket_);
   for (const auto& [child, exit_code] : children_) {
     if (!exit_code) KillAndReap(child);
   }
@@ -95,23 +76,49 @@ Result<pid_t> Supervisor::StartNode(Program program, const std::string& log) {
 Status Supervisor::StartCommand(Program program) {
   TRY(Sleep(0));
   TRY_ASSIGN(command_, Spawn(std::move(program), ""));
-  return {};
+  return StartWitness();  // second, so that it gets no signal that the command has missed
+}
+
+Status Supervisor::StartWitness() {
+  std::array<int, 2> ends{};
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
+    return FileError("start", "a process");
+  }
+  witness_socket_ = ends[0];
+  const std::span<char> command_line = OwnCommandLine();
+  const pid_t child = Fork();
+  if (child == 0) {
+    // It must hold open neither a relayed connection nor a pipe whose reader waits for the end.
+    dup2(ends[1], STDIN_FILENO);
+    closefrom(STDOUT_FILENO);
+    RunWitness(STDIN_FILENO, command_line);
+  }
+  Status started = child > 0 ? Status() : Status(FileError("start", "a process"));
+  close(ends[1]);
+  return started;
+}
+
+pid_t Supervisor::Fork() {
+  const pid_t parent = getpid();
+  MaskSignals(SIG_BLOCK);
+  // posix_spawn cannot set the parent-death signal, and fork would run gRPC's handlers.
+  const pid_t child = _Fork();
+  if (child == 0) {
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent) _exit(kExitOther);
+    return 0;
+  }
+  MaskSignals(SIG_UNBLOCK);
+  if (child > 0) children_[child] = std::nullopt;
+  return child;
 }
 
 Result<pid_t> Supervisor::Spawn(Program program, const std::string& log) {
   const std::vector<char*> words = NullTerminated(program.words);
   const std::vector<char*> environment = NullTerminated(program.environment);
-  const pid_t parent = getpid();
-  // posix_spawn cannot set the parent-death signal, and fork would run gRPC's handlers.
-  const pid_t child = _Fork();
+  const pid_t child = Fork();
   if (child < 0) return FileError("start", program.words.front());
-  if (child > 0) {
-    children_[child] = std::nullopt;
-    return child;
-  }
-  // Other threads may have held locks, so only async-signal-safe calls follow.
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(kExitOther);
+  if (child > 0) return child;
   // Neither Asio nor gRPC marks its sockets close-on-exec.
   for (int fd = STDERR_FILENO + 1; fd < kMaxInheritedDescriptors; ++fd) {
     if (!inherited_[fd]) close(fd);
@@ -120,10 +127,12 @@ Result<pid_t> Supervisor::Spawn(Program program, const std::string& log) {
   setrlimit(RLIMIT_NOFILE, &inherited_file_limit_);
   if (!log.empty()) {
     setpgid(0, 0);
+    MaskSignals(SIG_UNBLOCK);  // our handlers discard what the old group was sent meanwhile
     const int file = open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     dup2(file, STDOUT_FILENO);
     dup2(file, STDERR_FILENO);
   }
+  RestoreSignals();
   const char* const name = words.front();
   execvpe(name, words.data(), environment.data());
   const int error = errno;
@@ -152,12 +161,15 @@ void Supervisor::Poll() {
     if (!children_.contains(ended)) continue;
     children_[ended] = WIFEXITED(status) ? WEXITSTATUS(status) : kExitSignal + WTERMSIG(status);
   }
-  if (command_ != 0) {
-    if (const int signal = signal_to_forward.exchange(0)) Signal(command_, signal);
-    outcome_ = ExitCode(command_);
-  } else if (last_signal != 0) {
-    outcome_ = kExitSignal + last_signal;
+  for (const int signal : TakeSignals()) {
+    if (command_ == 0) {
+      outcome_ = kExitSignal + signal;
+    } else if (!AskWitness(witness_socket_, signal) || getpgid(command_) != getpgrp()) {
+      // Not what it has got already: for pytest a second Ctrl-C means "do not clean up".
+      Signal(command_, signal);
+    }
   }
+  if (command_ != 0) outcome_ = ExitCode(command_);
 }
 
 }  // namespace jangada::client::dev

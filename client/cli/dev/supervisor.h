@@ -32,7 +32,8 @@ class Supervisor {
 
   /// It appends its output to `log`, and has its own process group, which Ctrl-C does not reach.
   Result<pid_t> StartNode(Program program, const std::string& log);
-  /// The user's command shares our terminal, and gets our signals from now on.
+  /// The user's command shares our terminal and process group, and from now on gets each of our
+  /// signals once.
   Status StartCommand(Program program);
 
   /// Waits so long. kShuttingDown: the run is over, because the command has ended, or a signal came
@@ -49,6 +50,10 @@ class Supervisor {
  private:
   static constexpr int kMaxInheritedDescriptors = 1024;
 
+  /// As fork(2). The child has the caught signals blocked, and may make only async-signal-safe
+  /// calls, since other threads may have held locks.
+  pid_t Fork();
+  Status StartWitness();
   Result<pid_t> Spawn(Program program, const std::string& log);
   void Poll();
 
@@ -57,6 +62,7 @@ class Supervisor {
   std::set<pid_t> inherited_children_;  // a shell's `> >(tee log)` is not ours to kill
   std::map<pid_t, std::optional<int>> children_;
   pid_t command_ = 0;
+  int witness_socket_ = -1;  // signals.h
   std::optional<int> outcome_;
 };
 

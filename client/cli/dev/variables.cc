@@ -18,18 +18,30 @@ std::vector<std::string> NodeEnvironment() {
   return variables;
 }
 
-std::vector<std::string> CommandEnvironment(const std::string& grpc, const std::string& kafka) {
-  std::set<std::string> dropped = {"JANGADA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS",
-                                   "JANGADA_PROFILE"};
+std::vector<std::string> CommandEnvironment(const std::map<std::string, std::string>& added) {
+  std::set<std::string> dropped = {"JANGADA_PROFILE"};
   for (const SecuritySetting& setting : AllSecuritySettings()) dropped.insert(VariableOf(setting));
-  std::vector<std::string> variables = {"JANGADA_BOOTSTRAP=" + grpc,
-                                        "KAFKA_BOOTSTRAP_SERVERS=" + kafka};
+  std::vector<std::string> variables;
+  for (const auto& [name, value] : added) {
+    dropped.insert(name);
+    variables.push_back(name + "=" + value);
+  }
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string variable = *entry;
     if (variable == "GRPC_VERBOSITY=NONE") continue;  // RunCommandLine has set it for this process
     if (!dropped.contains(variable.substr(0, variable.find('=')))) variables.push_back(variable);
   }
   return variables;
+}
+
+std::vector<std::string> IgnoredVariables() {
+  std::vector<std::string> names;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string variable = *entry;
+    if (variable.starts_with("JANGADA_SET_"))
+      names.push_back(variable.substr(0, variable.find('=')));
+  }
+  return names;
 }
 
 }  // namespace jangada::client::dev
