@@ -13,6 +13,7 @@ if(NOT JANGADA_SANITIZED)
   jangada_python_test(pages_test)
   jangada_python_test(readers_test LABELS docs downloads)
   jangada_python_test(recipes_test LABELS docs downloads)
+  jangada_python_test(testing_page_test LABELS docs downloads)
   jangada_python_test(tutorial_test LABELS docs downloads)
 endif()
 
