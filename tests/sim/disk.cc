@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "storage/rocks/db/rows.h"
 #include "tests/sim/batch_reader.h"
+#include "tests/sim/family_handles.h"
 
 namespace jangada::sim {
 namespace {
@@ -19,22 +20,9 @@ using storage::RocksOpened;
 
 std::string_view View(const Slice& slice) { return {slice.data(), slice.size()}; }
 
-class FamilyHandle final : public rocksdb::ColumnFamilyHandle {
- public:
-  explicit FamilyHandle(Family family) : family_(family) {}
-  const std::string& GetName() const override { return name_; }
-  uint32_t GetID() const override { return static_cast<uint32_t>(family_); }
-  rocksdb::Status GetDescriptor(rocksdb::ColumnFamilyDescriptor*) override {
-    return rocksdb::Status::NotSupported();
-  }
-  const rocksdb::Comparator* GetComparator() const override {
-    return rocksdb::BytewiseComparator();
-  }
-
- private:
-  const Family family_;
-  const std::string name_ = "simulated";
-};
+rocksdb::ColumnFamilyHandle* HandleOf(Family family) {
+  return FamilyHandle(static_cast<uint32_t>(family));
+}
 
 raft::Index FirstIndexOf(std::string_view key, std::string_view row) {
   return storage::DecodeEntry(storage::GroupOfKey(key), storage::IndexOfKey(key), row)
@@ -121,8 +109,7 @@ class SimDb final : public rocksdb::StackableDB {
   explicit SimDb(SimDisk& disk) : StackableDB(static_cast<rocksdb::DB*>(nullptr)), disk_(disk) {}
 
   rocksdb::Status Close() override { return rocksdb::Status::OK(); }
-  rocksdb::Status DestroyColumnFamilyHandle(rocksdb::ColumnFamilyHandle* handle) override {
-    const std::unique_ptr<rocksdb::ColumnFamilyHandle> gone(handle);
+  rocksdb::Status DestroyColumnFamilyHandle(rocksdb::ColumnFamilyHandle*) override {
     return rocksdb::Status::OK();
   }
   using StackableDB::Write;
@@ -234,9 +221,9 @@ Result<RocksOpened> NewDb(std::unique_ptr<rocksdb::DB> db, bool is_new, bool los
   RocksOpened opened;
   opened.db.path = "simulated";
   opened.db.db = std::move(db);
-  opened.db.entries = std::make_unique<FamilyHandle>(Family::kEntries).release();
-  opened.db.sparse = std::make_unique<FamilyHandle>(Family::kSparse).release();
-  opened.db.meta = std::make_unique<FamilyHandle>(Family::kMeta).release();
+  opened.db.entries = HandleOf(Family::kEntries);
+  opened.db.sparse = HandleOf(Family::kSparse);
+  opened.db.meta = HandleOf(Family::kMeta);
   if (!is_new) return opened;
   rocksdb::WriteBatch batch;
   opened.db.PutFormat(storage::kFirstStoreFormat, &batch);

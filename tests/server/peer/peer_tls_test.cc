@@ -77,6 +77,7 @@ class PeerTlsTest : public ::testing::Test {
 };
 
 TEST_F(PeerTlsTest, AServerSignsItsHandshakesOnTheAcceptorsThread) {
+  if (!grpc::Version().starts_with("1.51.")) GTEST_SKIP() << "needs gRPC 1.51";
   watch_.TakeSigningThreads();
   TestNode a(IdentityOf(1), tls_.get()), b(IdentityOf(2), tls_.get());
   ConnectAll({&a, &b});
