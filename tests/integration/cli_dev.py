@@ -1,6 +1,7 @@
 """`jangada dev` as a command: its output, arguments and environment. dev_test.py has its processes and faults."""
 
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -23,7 +24,8 @@ class DevCommandTest(CliTest):
     def test_the_command_keeps_its_words_its_streams_and_its_exit_code(self) -> None:
         words = ["[a,b]", "", "--", "++", "--help", "-o", "json", "--nodes=2", " a, b"]
         ran = self.cli.run("dev", "--faults", "kill,cut", "--calm", "1h", "--seed", "0", "--",
-                           "sh", "-c", 'cat; printf "%s\n" "$@"; exit 42', "sh", *words, data="input\n")
+                           "sh", "-c", 'cat; printf "%s\n" "$@"; exit 42', "sh", *words, data="input\n",
+                           TMPDIR=self.cli.home.name)
         self.assertEqual((ran.code, ran.out.splitlines()), (42, ["input", *words]), ran)
         self.assertRegex(ran.err, r"JANGADA_BOOTSTRAP=127.0.0.1:\d+\nexport KAFKA_BOOTSTRAP_SERVERS=127.0.0.1:\d+\n")
         self.assertEqual(ran.err.splitlines()[-1], "jangada dev: 0 faults with --seed 0: 0 kill, 0 cut")
@@ -45,7 +47,7 @@ class DevCommandTest(CliTest):
         self.refused(2, "add --faults all", "dev", "--seed", "1")
         self.refused(1, "set TMPDIR", "dev", TMPDIR=f"{self.cli.home.name}/missing")
         self.assertIn("COMMAND is missing", self.cli.run("dev", "--").err)
-        ran = self.cli.run("dev", "--", "./no-such-program")
+        ran = self.cli.run("dev", "--", "./no-such-program", TMPDIR=self.cli.home.name)
         self.assertEqual(ran.code, 127, ran)
         self.assertIn("cannot run './no-such-program': No such file", ran.err)
 
@@ -53,7 +55,8 @@ class DevCommandTest(CliTest):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copy(BIN / "jangada", folder)
         for expected in ("install jangada-server", "code 3; its log ends with: out of luck"):
-            ran = subprocess.run([folder / "jangada", "dev"], capture_output=True, text=True, timeout=90, check=False)
+            ran = subprocess.run([folder / "jangada", "dev"], capture_output=True, text=True, timeout=90, check=False,
+                                 env={**os.environ, "TMPDIR": str(folder)})
             self.assertEqual(ran.returncode, 1)
             self.assertIn(expected, ran.stderr)
             (folder / "jangada-server").write_text("#!/bin/sh\necho out of luck; exit 3\n")
