@@ -40,6 +40,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 14: whole transactions in a restore; kept locks
     {.peer_protocol = 1, .store_format = 5},  // 15: mirrors
     {.peer_protocol = 1, .store_format = 5},  // 16: a mirror keeps what its source has lost
+    {.peer_protocol = 1, .store_format = 5},  // 17: a mirror remembers that it has diverged
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -118,6 +119,8 @@ inline constexpr uint32_t kKeptRecordsFeatureLevel = 16;
 inline constexpr uint32_t kBadLinkFeatureLevel = 16;
 /// Nodes batch their heartbeats though their numbers of shards differ. Nothing is stored for it.
 inline constexpr uint32_t kHeartbeatLanesFeatureLevel = 16;
+/// A mirror's commands and checkpoints say where its source has diverged.
+inline constexpr uint32_t kDivergenceFeatureLevel = 17;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

@@ -34,6 +34,12 @@ struct MirrorState {
   friend bool operator==(const MirrorState&, const MirrorState&) = default;
 };
 
+/// Kafka's DescribeConfigs returns a MirrorState under these keys, but only to a client that names
+/// them. So a mirroring process can tell that its source is a copy itself.
+inline constexpr const char* kMirrorGenerationKey = "jangada.mirror.generation";
+inline constexpr const char* kMirrorSourceClusterKey = "jangada.mirror.source.cluster.id";
+inline constexpr const char* kMirrorSourceTopicKey = "jangada.mirror.source.topic.id";
+
 /// What the calls Follow, Promote and Demote of mirror.proto ask of the controller.
 struct MirrorChange {
   enum class Kind : uint8_t { kFollow = 0, kPromote = 1, kDemote = 2 };
@@ -73,7 +79,15 @@ struct MirrorView {
   int64_t kept_end = 0;
   int64_t offsets_age_ms = -1;
   int64_t complete_ago_ms = -1;
+  int64_t diverged_at = -1;
 };
+
+/// The stop reason of a partition that has diverged. `how` may be empty.
+inline std::string DivergedReason(int64_t offset, const std::string& how = {}) {
+  return "the source has diverged at offset " + std::to_string(offset) + " or earlier" +
+         (how.empty() ? "" : ": " + how) +
+         "; promote the copy with --source-lost, or delete it to have it copied again";
+}
 
 /// The mirroring process reports each partition every five seconds.
 inline constexpr int64_t kMirrorSilentMs = 45'000;

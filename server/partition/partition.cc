@@ -91,6 +91,7 @@ Partition::~Partition() = default;
 void Partition::OnCommand(const PartitionCommand& command) {
   if (std::holds_alternative<bucket::AdvanceWatermark>(command)) return;
   if (std::holds_alternative<MirrorCommand>(command)) return;
+  if (std::holds_alternative<Divergence>(command)) return;
   if (std::holds_alternative<KeepRecords>(command)) return trimmer_.OnConfigChanged();
   if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) lost_batches_.OnGivenUp(*give_up);
   if (const auto* open = std::get_if<queues::OpenQueue>(&command)) queues_.OnReplaced(open->id);

@@ -22,6 +22,7 @@ constexpr uint8_t kBucket = 10;
 constexpr uint8_t kAdvanceWatermark = 11;
 constexpr uint8_t kMirror = 12;
 constexpr uint8_t kKeepRecords = 13;
+constexpr uint8_t kDivergence = 14;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -98,6 +99,9 @@ Bytes EncodeCommand(const PartitionCommand& command) {
   } else if (const auto* keep = std::get_if<KeepRecords>(&command)) {
     AppendBig<uint8_t>(&out, kKeepRecords);
     out += fields::Written(*keep);
+  } else if (const auto* divergence = std::get_if<Divergence>(&command)) {
+    AppendBig<uint8_t>(&out, kDivergence);
+    out += fields::Written(*divergence);
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -132,6 +136,7 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
   }
   if (kind == kMirror) return DecodeFields<MirrorCommand>(in.Take(in.remaining()));
   if (kind == kKeepRecords) return DecodeFields<KeepRecords>(in.Take(in.remaining()));
+  if (kind == kDivergence) return DecodeFields<Divergence>(in.Take(in.remaining()));
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();

@@ -23,10 +23,34 @@ constexpr uint8_t kStateWithChunksVersion = 6;
 constexpr uint8_t kStateWithCommitsVersion = 7;
 constexpr uint8_t kMirroredStateVersion = 8;
 constexpr uint8_t kStateWithKeptRecordsVersion = 9;
+constexpr uint8_t kDivergedStateVersion = 10;
 
 Error Damaged() {
   return {ErrorCode::kDataCorrupt,
           "a partition's checkpoint is damaged; the replica must be repaired from its peers"};
+}
+
+/// Reads the parts of a mirror, with which a checkpoint may begin. Returns the version that
+/// follows.
+Result<uint8_t> RestoreMirror(ByteReader& in, int64_t next_offset, MirrorLogState& mirror) {
+  auto version = in.Big<uint8_t>();
+  if (version == kDivergedStateVersion) {
+    mirror.diverged_at = in.Varint();
+    version = in.Big<uint8_t>();
+    if (!in.ok() || mirror.diverged_at < 0) return Damaged();
+  }
+  if (version == kStateWithKeptRecordsVersion) {
+    mirror.kept_end = in.Varint();
+    version = in.Big<uint8_t>();
+    if (!in.ok() || mirror.kept_end <= 0) return Damaged();
+  }
+  if (version == kMirroredStateVersion) {
+    fields::Reader part(in.Sized());
+    part(mirror);
+    version = in.Big<uint8_t>();
+    if (!in.ok() || !part.AtEnd() || mirror.promoted_at > next_offset) return Damaged();
+  }
+  return version;
 }
 
 }  // namespace
@@ -140,6 +164,8 @@ void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& com
     mirror_.Apply(*mirror, high_watermark_);
   } else if (const auto* keep = std::get_if<KeepRecords>(&command)) {
     if (keep->end > log_start_offset_) mirror_.kept_end = keep->end;
+  } else if (const auto* divergence = std::get_if<Divergence>(&command)) {
+    mirror_.Apply(*divergence);
   }
 }
 
@@ -228,6 +254,10 @@ std::optional<TimePeak> PartitionState::first_dirty_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  if (mirror_.diverged_at >= 0) {
+    AppendBig<uint8_t>(&out, kDivergedStateVersion);
+    AppendVarint(&out, mirror_.diverged_at);
+  }
   if (mirror_.kept_end > 0) {
     AppendBig<uint8_t>(&out, kStateWithKeptRecordsVersion);
     AppendVarint(&out, mirror_.kept_end);
@@ -298,18 +328,7 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   if (state.empty()) return Status();
 
   ByteReader in(state);
-  auto version = in.Big<uint8_t>();
-  if (version == kStateWithKeptRecordsVersion) {
-    mirror_.kept_end = in.Varint();
-    version = in.Big<uint8_t>();
-    if (!in.ok() || mirror_.kept_end <= 0) return Damaged();
-  }
-  if (version == kMirroredStateVersion) {
-    fields::Reader mirror(in.Sized());
-    mirror(mirror_);
-    version = in.Big<uint8_t>();
-    if (!in.ok() || !mirror.AtEnd() || mirror_.promoted_at > next_offset) return Damaged();
-  }
+  TRY_ASSIGN(uint8_t version, RestoreMirror(in, next_offset, mirror_));
   if (version == kStateWithCommitsVersion) {
     fields::Reader pending(in.Sized());
     pending(pending_);

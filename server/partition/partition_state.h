@@ -56,8 +56,9 @@ struct GiveUpCommand {
 using PartitionCommand =
     std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction,
                  CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue,
-                 bucket::BucketCommand, bucket::AdvanceWatermark, MirrorCommand, KeepRecords>;
-static_assert(std::variant_size_v<PartitionCommand> == 12,
+                 bucket::BucketCommand, bucket::AdvanceWatermark, MirrorCommand, KeepRecords,
+                 Divergence>;
+static_assert(std::variant_size_v<PartitionCommand> == 13,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 

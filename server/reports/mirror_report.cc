@@ -25,6 +25,7 @@ void WriteMirrorView(const MirrorView& view, v1::MirrorPartition* out) {
   out->set_kept_end(view.kept_end);
   if (view.offsets_age_ms >= 0) out->set_offsets_age_ms(view.offsets_age_ms);
   if (view.complete_ago_ms >= 0) out->set_complete_ago_ms(view.complete_ago_ms);
+  if (view.diverged_at >= 0) out->set_diverged_at(view.diverged_at);
 }
 
 MirrorView ReadMirrorView(const v1::MirrorPartition& in) {
@@ -43,7 +44,8 @@ MirrorView ReadMirrorView(const v1::MirrorPartition& in) {
           .needs_verify = in.needs_verify(),
           .kept_end = in.kept_end(),
           .offsets_age_ms = in.has_offsets_age_ms() ? in.offsets_age_ms() : -1,
-          .complete_ago_ms = in.has_complete_ago_ms() ? in.complete_ago_ms() : -1};
+          .complete_ago_ms = in.has_complete_ago_ms() ? in.complete_ago_ms() : -1,
+          .diverged_at = in.has_diverged_at() ? in.diverged_at() : -1};
 }
 
 void WriteMirrorSum(const MirrorSum& sum, v1::MirrorSum* out) {

@@ -117,12 +117,14 @@ std::vector<std::string> Seeds() {
   return {
       Seed(kCommands, commands),
       Seed(kCommands, Joined({server::MirrorCommand{.generation = 1}, server::KeepRecords{50}})),
+      Seed(kCommands, Joined({server::MirrorCommand{.generation = 1}, server::Divergence{1, 50}})),
       Seed(kCommands,
            Joined({Command{.kind = Command::Kind::kEndRestore, .chunks = chunks, .queues = queues},
                    Command{.kind = Command::Kind::kTrimLocal, .offset = 50},
                    Command{.kind = Command::Kind::kRepeat, .chunks = chunks}}) +
                QueueCommands()),
-      Seed(kQueueStates, queues), Seed(kBucketState, chunks)};
+      Seed(kQueueStates, queues),
+      Seed(kBucketState, chunks)};
 }
 
 }  // namespace jangada::fuzz

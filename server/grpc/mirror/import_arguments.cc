@@ -59,6 +59,11 @@ Result<ImportRequest> ImportFrom(const v1::ImportRequest::Partition& asked) {
                        .topic_id = *topic_id,
                        .verified_end = asked.verified_end()};
   if (asked.has_report()) import.report = SourceReportFrom(asked.report());
+  if (asked.has_divergence()) {
+    if (asked.divergence().offset() < 0) return Invalid("divergence.offset must be 0 or more.");
+    import.divergence = {asked.divergence().generation(), asked.divergence().offset()};
+    return import;
+  }
   if (asked.expected_end() < 0) return import;
   if (asked.end_offset() < std::max(asked.expected_end(), asked.start_offset()) ||
       asked.end_offset() > kGreatestImportedOffset) {

@@ -204,6 +204,7 @@ void FillMirrors(const v1::DescribeMirrorsRequest& request, const ClusterMetadat
   std::erase_if(views, [&](const MirrorView& view) { return !is_asked(view.topic); });
   views = OfLatestLeaders(std::move(views));
   const std::vector<MirrorSum> sums = SumMirrors(views, metadata);
+  response->set_cluster_id(metadata.cluster_id.ToString());
   for (const auto& [name, topic] : metadata.topics) {
     const MirrorState& state = topic->mirror;
     if (state.generation == 0 || !is_asked(name)) continue;

@@ -1,11 +1,13 @@
 // DescribeConfigs, key 32, v0 to v4, on any node. A topic's or a share group's settings, each with
-// where its value comes from; of a node only what tells clients about its APIs.
+// where its value comes from; of a node only what tells clients about its APIs. A topic
+// that is or was a mirror also tells its MirrorState, to a client that names those keys.
 #include <algorithm>
 #include <array>
 #include <map>
 #include <string_view>
 #include <utility>
 
+#include "server/cluster/mirror_state.h"
 #include "server/cluster/queue_set.h"
 #include "server/cluster/topic_config.h"
 #include "server/kafka/handlers/cluster_view.h"
@@ -97,6 +99,23 @@ void DescribeNode(const Call<DescribeConfigsRequest>& call, const Resource& aske
   }
 }
 
+void DescribeMirrorState(const MirrorState& mirror, const Resource& asked,
+                         DescribeConfigsResponse::Result* result) {
+  if (mirror.generation == 0 || !asked.keys || asked.keys->empty()) return;
+  const std::map<std::string, std::string> rows = {
+      {kMirrorGenerationKey, std::to_string(mirror.generation)},
+      {kMirrorSourceClusterKey, mirror.source.cluster_id},
+      {kMirrorSourceTopicKey, mirror.source.topic_id.ToString()}};
+  for (const auto& [name, value] : rows) {
+    if (!IsWanted(asked, name)) continue;
+    result->configs.push_back({.name = name,
+                               .value = value,
+                               .read_only = true,
+                               .source = ConfigSource::kTopic,
+                               .type = kString});
+  }
+}
+
 DescribeConfigsResponse::Result Describe(const Call<DescribeConfigsRequest>& call,
                                          const Resource& asked) {
   DescribeConfigsResponse::Result result{.resource_type = asked.type, .resource_name = asked.name};
@@ -128,6 +147,7 @@ DescribeConfigsResponse::Result Describe(const Call<DescribeConfigsRequest>& cal
       result.configs.push_back(Describe(std::move(row), call.request));
     }
   }
+  DescribeMirrorState(topic->mirror, asked, &result);
   return result;
 }
 

@@ -32,6 +32,7 @@ void Importer::Import(ImportRequest request, Done done) {
   if (const Status may = CheckMayImport(request); !may.ok()) return done(may.error());
   if (request.report && !request.report->stop_reason.empty())
     NoteReport(*request.report, core_.context().DateMs());
+  if (request.divergence) return NoteDivergence(*request.divergence, std::move(done));
   if (request.verified_end > 0) return NoteVerified(request.verified_end, std::move(done));
   if (request.expected_end != core_.replica().next_offset()) {
     return done(ImportResult{.accepted = false, .state = View()});
@@ -50,6 +51,9 @@ Status Importer::CheckMayImport(const ImportRequest& request) {
   const std::string& topic = core_.where().topic;
   if (!is_mirror) {
     return Error{ErrorCode::kFailedPrecondition, "topic '" + topic + "' was promoted"};
+  }
+  if (request.expected_end >= 0 && state_.mirror().diverged_at >= 0) {
+    return Error{ErrorCode::kFailedPrecondition, DivergedReason(state_.mirror().diverged_at)};
   }
   if (request.end_offset <= request.expected_end) return {};
   if (!state_.transactions().all().empty()) {
@@ -202,9 +206,33 @@ void Importer::NoteVerified(int64_t verified_end, Done done) {
     return done(ImportResult{.accepted = false, .state = View()});
   }
   command.unverified_end = 0;
+  AnswerOnceApplied([&](auto applied) { return fence_.Propose(command, std::move(applied)); },
+                    std::move(done));
+}
+
+// ---- a source that has diverged ----
+
+/// The source may compact or trim the records that show it, so no later comparison need find it.
+void Importer::NoteDivergence(const Divergence& divergence, Done done) {
+  if (state_.mirror().diverged_at >= 0 || divergence.generation != fence_.proposed().generation ||
+      core_.options().feature_level() < kDivergenceFeatureLevel) {
+    return done(ImportResult{.accepted = false, .state = View()});
+  }
+  log::Warn("the mirror has diverged from its source topic={} partition={} offset={}",
+            core_.where().topic, core_.where().partition, divergence.offset);
+  AnswerOnceApplied(
+      [&](auto applied) {
+        return core_.replica().TryAppend(raft::EntryType::kCommand, EncodeCommand(divergence), 0,
+                                         std::move(applied));
+      },
+      std::move(done));
+}
+
+void Importer::AnswerOnceApplied(const std::function<Status(Callback<Result<Proposed>>)>& propose,
+                                 Done done) {
   const auto answer = std::make_shared<Done>(std::move(done));
-  const Status proposed = fence_.Propose(
-      command, [this, lifetime = lifetime_.watch(), answer](const Result<Proposed>& applied) {
+  const Status proposed =
+      propose([this, lifetime = lifetime_.watch(), answer](const Result<Proposed>& applied) {
         if (!applied.ok() || lifetime.has_ended()) return (*answer)(ImportInterrupted());
         (*answer)(ImportResult{.accepted = false, .state = View()});
       });
@@ -239,14 +267,17 @@ MirrorView Importer::View() const {
       .needs_verify = state_.mirror().last.unverified_end > 0,
       .kept_end = state_.mirror().kept_end,
       .offsets_age_ms = age_of(offsets_ms_),
-      .complete_ago_ms = age_of(complete_ms_)};
+      .complete_ago_ms = age_of(complete_ms_),
+      .diverged_at = state_.mirror().diverged_at};
+  if (view.diverged_at >= 0 && stop_reason_.empty())
+    view.stop_reason = DivergedReason(view.diverged_at);
   if (source_end_offset_ >= 0) {
     view.lag_records = std::max<int64_t>(source_end_offset_ - view.end_offset, 0);
   }
   const int64_t date_ms =
       complete_ms_ >= 0 ? complete_ms_ : state_.latest_peak().value_or(TimePeak()).timestamp_ms;
   view.lag_ms = age_of(date_ms);
-  if (view.lag_records == 0 && view.silent_ms < kFreshReportMs && stop_reason_.empty()) {
+  if (view.lag_records == 0 && view.silent_ms < kFreshReportMs && view.stop_reason.empty()) {
     view.lag_ms = 0;
   }
   return view;

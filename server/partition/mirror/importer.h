@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,10 @@ class Importer {
   void NoteReport(const SourceReport& report, int64_t heard_ms);
   void NoteComplete(int64_t date_ms);
   void NoteVerified(int64_t verified_end, Done done);
+  void NoteDivergence(const Divergence& divergence, Done done);
+  /// `propose` gets the callback of a command. The request is answered once that is applied.
+  void AnswerOnceApplied(const std::function<Status(Callback<Result<Proposed>>)>& propose,
+                         Done done);
 
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();

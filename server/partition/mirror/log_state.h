@@ -29,14 +29,32 @@ struct KeepRecords {
   friend bool operator==(const KeepRecords&, const KeepRecords&) = default;
 };
 
+/// The copy differs from its source at `offset` or earlier. From kDivergenceFeatureLevel on.
+struct Divergence {
+  uint64_t generation = 0;  // in which they were compared
+  int64_t offset = 0;
+
+  static void Fields(auto& m, auto& v) { v(m.generation), v(m.offset); }
+  friend bool operator==(const Divergence&, const Divergence&) = default;
+};
+
 struct MirrorLogState {
   MirrorCommand last = {};
   int64_t promoted_at = -1;  // the log's end at its first promotion; -1: there was none
   int64_t kept_end = 0;      // see KeepRecords; a checkpoint has it before the other fields
+  int64_t diverged_at = -1;  // see Divergence; -1: it has not. A checkpoint has it first of all
+
+  void Apply(const Divergence& divergence) {
+    if (divergence.generation == last.generation && diverged_at < 0 && divergence.offset >= 0)
+      diverged_at = divergence.offset;
+  }
 
   void Apply(const MirrorCommand& command, int64_t high_watermark) {
     if (command.generation < last.generation) return;
-    if (command.generation > last.generation) kept_end = 0;
+    if (command.generation > last.generation) {
+      kept_end = 0;
+      diverged_at = -1;
+    }
     last = command;
     if (!IsMirrorGeneration(last.generation)) {
       if (promoted_at < 0) promoted_at = high_watermark;

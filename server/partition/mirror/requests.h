@@ -10,6 +10,7 @@
 #include "base/uuid.h"
 #include "server/cluster/mirror_state.h"
 #include "server/cluster/partition_view.h"
+#include "server/partition/mirror/log_state.h"
 #include "storage/record_batch/imported.h"
 
 namespace jangada::server {
@@ -33,6 +34,7 @@ struct ImportRequest {
   std::optional<SourceReport> report = {};
   int64_t verified_end = 0;
   int64_t kept_end = 0;
+  std::optional<Divergence> divergence = {};
 };
 
 struct ImportResult {

@@ -118,6 +118,38 @@ TEST(Mirror, ANewLeaderKnowsTheKeptRecordsAndDeletesNoOthers) {
   EXPECT_EQ(cluster.Mirror().kept_end, 0);
 }
 
+TEST(Mirror, ANewLeaderKnowsTheDivergenceAndRefusesImports) {
+  MirroredCluster cluster;
+  cluster.Import(0, {cluster.At(0, {"a=1"})}, 1);
+  const ImportRequest finding{.where = {}, .divergence = server::Divergence{1, 0}};
+  ASSERT_EQ(cluster.Import(finding).value().state.diverged_at, 0);
+  cluster.Crash(cluster.Leader());
+  EXPECT_EQ(cluster.Mirror().stop_reason, server::DivergedReason(0));
+  EXPECT_FALSE(cluster.Import({.where = {}, .expected_end = 1, .end_offset = 2}).ok());
+  EXPECT_EQ(cluster.Mirror().end_offset, 1);
+}
+
+TEST(Mirror, ADivergenceOfAnEarlierGenerationIsForgottenAndNotStoredAgain) {
+  MirroredCluster cluster;
+  const ImportRequest finding{.where = {}, .divergence = server::Divergence{1, 0}};
+  ASSERT_EQ(cluster.Import(finding).value().state.diverged_at, 0);
+  cluster.SetGeneration(3);
+  EXPECT_EQ(cluster.Import(finding).value().state.diverged_at, -1);
+}
+
+TEST(Mirror, ACheckpointHasTheDivergence) {
+  server::PartitionState state(/*max_producers=*/1);
+  for (const server::PartitionCommand& command :
+       {server::PartitionCommand(server::MirrorCommand{.generation = 1}),
+        server::PartitionCommand(server::Divergence{1, 7})}) {
+    state.Apply({.type = raft::EntryType::kCommand, .payload = server::EncodeCommand(command)});
+  }
+  server::PartitionState restored(/*max_producers=*/1);
+  ASSERT_TRUE(restored.Restore(state.Encode().view(), 0, 0).ok());
+  EXPECT_EQ(restored.mirror().diverged_at, 7);
+  EXPECT_EQ(restored.mirror(), state.mirror());
+}
+
 TEST(Mirror, RetentionDeletesOnlyTheKeptRecords) {
   MirroredCluster cluster;
   cluster.KeepFirstRecord();
