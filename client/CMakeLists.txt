@@ -88,9 +88,9 @@ jangada_cold(jangada_cli_backup jangada_grpc_headers)
 target_link_libraries(jangada_cli PRIVATE jangada_cli_backup jangada_cli_records jangada_cli_status jangada_diagnosis)
 # The mirror: the client's side of Kafka's protocol, the copying, and the commands.
 jangada_library(jangada_mirror_source COLD
-  SOURCES mirror/name_pattern.cc mirror/source/committed.cc mirror/source/connection.cc mirror/source/groups.cc
+  SOURCES mirror/name_pattern.cc mirror/source/broker_views.cc mirror/source/committed.cc mirror/source/connection.cc mirror/source/groups.cc
     mirror/source/key_stores.cc mirror/source/options.cc mirror/source/properties.cc mirror/source/rules.cc
-    mirror/source/scram.cc mirror/source/settings.cc mirror/source/socket.cc mirror/source/source.cc
+    mirror/source/scram.cc mirror/source/settings.cc mirror/source/socket.cc mirror/source/source.cc mirror/source/survey.cc
   PUBLIC jangada_authentication jangada_kafka_codec jangada_record_batch
   PRIVATE jangada_cluster jangada_x509 OpenSSL::SSL re2)
 jangada_library(jangada_mirror

@@ -121,6 +121,7 @@ Result<Comparison> CompareLogs(const ComparedLog& source, const ComparedLog& cop
       comparison.difference = has_both              ? "the records differ"
                               : original != nullptr ? "only the source has a record"
                                                     : "only the copy has a record";
+      comparison.has_diverged = has_both;
       return comparison;
     }
     if (has_both) ++comparison.records;

@@ -29,6 +29,8 @@ struct Comparison {
   int64_t records = 0;            // that both have
   int64_t first_difference = -1;  // an offset; -1: there is none
   std::string difference = {};
+  /// No compaction and no damage here explains it: the source has lost records that the copy has.
+  bool has_diverged = false;
 };
 
 Result<Comparison> CompareLogs(const ComparedLog& source, const ComparedLog& copy,

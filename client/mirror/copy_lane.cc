@@ -43,6 +43,7 @@ void CopyLane::Run() {
     pause_us = kIdlePauseUs;
     if (taken.empty()) continue;
     const size_t bytes = CopyOnce(taken);
+    ConfirmDivergences(taken);
     parts_.table.GiveBack(taken);
     pause_us = bytes > kLittleBytes ? 0 : kLeastPauseUs + std::ssize(taken) * kPausePerPartitionUs;
   }
@@ -109,6 +110,9 @@ void CopyLane::Resume(const Taken& taken) {
   const std::vector<Result<int64_t>> ends = source_.ListOffsets(places, Bound::kEnd);
   const auto ends_of = [&](size_t i) -> Result<PartitionCopy::Ends> {
     if (!copies[i].ok()) return copies[i].error();
+    // Its source may be its own standby now, which lags and has not diverged.
+    if (copies[i]->state().generation() > probes[i].first->copy->topic().generation)
+      return Error{ErrorCode::kUnavailable, "the topic was promoted and demoted meanwhile"};
     if (!starts[i].ok()) return starts[i].error();
     if (!ends[i].ok()) return ends[i].error();
     if (parts_.stop.requested()) return Error{ErrorCode::kShuttingDown, "stopped"};
@@ -119,6 +123,21 @@ void CopyLane::Resume(const Taken& taken) {
   for (size_t i = 0; i < probes.size(); ++i) {
     const Result<PartitionCopy::Ends> found = ends_of(i);
     found.ok() ? probes[i].first->copy->Resume(*found) : Fail(*probes[i].first, found.error());
+  }
+}
+
+void CopyLane::ConfirmDivergences(const Taken& taken) {
+  std::vector<PartitionCopy*> copies;
+  std::vector<SourcePlace> places;
+  for (const TakenPartition& one : taken) {
+    if (!one.copy->MustConfirmLeader()) continue;
+    copies.push_back(one.copy.get());
+    places.push_back(one.Place());
+  }
+  const std::vector<Status> confirmed = source_.ConfirmLeaders(parts_.topics, places);
+  for (size_t i = 0; i < copies.size(); ++i) {
+    copies[i]->OnLeaderConfirmed(confirmed[i], SteadyUs());
+    if (!confirmed[i].ok()) parts_.table.WantLeaders();
   }
 }
 

@@ -36,6 +36,7 @@ class CopyLane {
   /// Returns how many bytes it has imported.
   size_t CopyOnce(Taken& taken);
   void Resume(const Taken& taken);
+  void ConfirmDivergences(const Taken& taken);
   Result<std::optional<Record>> LastRecordOf(const TopicPartition& where,
                                              const v1::MirrorPartition& copy) const;
   /// One answer for each, in their order.

@@ -16,7 +16,8 @@ void CopyTable::Update(const SourceCluster& cluster,
   std::erase_if(slots_, [&topics](const auto& slot) {
     const auto topic = topics.find(slot.first.topic);
     return topic == topics.end() || topic->second.mirror_id != slot.second.topic.mirror_id ||
-           topic->second.source_id != slot.second.topic.source_id;
+           topic->second.source_id != slot.second.topic.source_id ||
+           topic->second.generation != slot.second.topic.generation;
   });
   std::map<int32_t, int> led;  // by broker, so far
   for (const SourcePlace& place : PlacesOf(cluster)) {
@@ -52,7 +53,10 @@ std::vector<TakenPartition> CopyTable::Take(int32_t broker, int lane) {
     const SourceLeader leader = slot.partition.leader;
     if (slot.is_taken || leader.broker != broker || slot.lane != lane) continue;
     PartitionCopy& copy = *slot.partition.copy;
-    if (std::exchange(slot.compared_at, leader) != leader) copy.OnLeaderChanged();
+    if (std::exchange(slot.compared_at, leader) != leader) {
+      copy.OnLeaderChanged();
+      slot.progress = copy.progress();
+    }
     if (!copy.IsDue(now_us)) continue;
     copy.Update(slot.topic, slot.offsets_us);
     slot.is_taken = true;
@@ -88,11 +92,11 @@ std::vector<PartitionNews> CopyTable::News() const {
 bool CopyTable::HasReached(const SourcePlace& end) const {
   const std::lock_guard lock(mutex_);
   if (const auto slot = slots_.find(end.where); slot != slots_.end()) {
-    return slot->second.topic.source_id == end.topic_id &&
+    return slot->second.topic.source_id == end.topic_id && slot->second.compared_at == end.leader &&
            slot->second.progress.end_offset >= end.offset;
   }
   const auto why = uncopied_.find(end.where.topic);
-  return why != uncopied_.end() && (why->second == Uncopied::kPromoted || end.offset == 0);
+  return why != uncopied_.end() && (why->second == Uncopied::kOwnedHere || end.offset == 0);
 }
 
 bool CopyTable::IsCopied(const SourcePlace& place) const {

@@ -34,8 +34,8 @@ struct PartitionNews {
   std::optional<int64_t> offsets_us;  // see OnOffsetsCopied
 };
 
-/// Why a topic is not copied.
-enum class Uncopied : uint8_t { kPromoted, kRefused, kHidden };
+/// Why a topic is not copied. kOwnedHere: it was promoted, or the source's topic is its standby.
+enum class Uncopied : uint8_t { kOwnedHere, kRefused, kHidden };
 
 class CopyTable {
  public:
@@ -59,7 +59,8 @@ class CopyTable {
   bool TakeWishForLeaders() { return wants_leaders_.exchange(false); }
 
   std::vector<PartitionNews> News() const;
-  /// Whether nothing below that offset of that source topic is still to be copied.
+  /// Whether nothing below that offset of that source topic is still to be copied. The copy must
+  /// have been compared with the log of that leader.
   bool HasReached(const SourcePlace& end) const;
   bool IsCopied(const SourcePlace& place) const;
   /// A mirrored topic that the source's ACLs hide, so that its ends are not known.

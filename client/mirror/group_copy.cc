@@ -85,6 +85,17 @@ Omission OwnOffsets(const SourceGroup& group, const Positions& own) {
   return {group.name, text, behind != own.end() || group.has_members};
 }
 
+/// It is named, because a client that commits an outdated epoch looks the same.
+Omission RewoundOffset(const std::string& group, const TopicPartition& where,
+                       const GroupPosition& position) {
+  return {group,
+          "group '" + group + "' goes back from offset " + std::to_string(position.lost_offset) +
+              " to " + std::to_string(position.offset) + " in " + NameOf(where) +
+              ": by the leader epoch of its commit, the source has lost the records that it read "
+              "from there on",
+          /*is_fault=*/false};
+}
+
 }  // namespace
 
 SourceGroups ReadGroupsOfBoth(Source& source, const Target& target, const SourceCluster& cluster,
@@ -145,7 +156,8 @@ void GroupCopy::CopyStartRule(const Target& target, const SourceGroup& queue,
 }
 
 Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup group,
-                                              const Ends& ends, Round round) {
+                                              const Ends& ends, Round round,
+                                              const std::function<Status()>& may_write) {
   std::vector<Omission> omissions;
   if (group.is_queue && group.positions.empty()) {
     CopyStartRule(target, group, omissions);
@@ -162,6 +174,9 @@ Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup 
   TRY(FillMissingStarts(target, here, ends, round == Round::kLast || has_new_rule, group));
 
   PositionPlan plan = PlanPositions(group, here, /*renews=*/round != Round::kOrdinary);
+  if (!plan.writes.empty() && may_write) {
+    if (const Status may = may_write(); !may.ok()) return OfGroup(group.name, may.error());
+  }
   const Status written = plan.writes.empty() ? Status() : target.SetPositions(group, plan.writes);
   const bool is_in_use = !written.ok() && written.error().code == ErrorCode::kFailedPrecondition;
   if (!written.ok() && !is_in_use) return OfGroup(group.name, written.error());
@@ -169,6 +184,11 @@ Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup 
     if (is_in_use && OffsetIn(here, where) != position.offset) plan.own[where] = here[where];
   }
 
+  const auto rewound = std::ranges::find_if(group.positions, [&plan](const auto& one) {
+    return one.second.lost_offset >= 0 && !plan.own.contains(one.first);
+  });
+  if (rewound != group.positions.end())
+    omissions.push_back(RewoundOffset(group.name, rewound->first, rewound->second));
   if (!plan.own.empty()) {
     Omission& own = omissions.emplace_back(OwnOffsets(group, plan.own));
     if (is_in_use) own.text += " (" + written.error().message + ")";

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -11,8 +12,6 @@
 #include "client/mirror/target.h"
 
 namespace jangada::client::mirror {
-
-using Ends = std::map<TopicPartition, int64_t>;
 
 /// ReadGroups, ReadConfiguredQueues, and the consumer groups that have offsets only here.
 SourceGroups ReadGroupsOfBoth(Source& source, const Target& target, const SourceCluster& cluster,
@@ -28,9 +27,10 @@ class GroupCopy {
   enum class Round : uint8_t { kOrdinary, kRenewing, kLast };
 
   /// Only the partitions of `ends` are touched, which the copies have reached. Returns what differs
-  /// from the source afterwards.
+  /// from the source afterwards. `may_write`, if given, is asked right before a write.
   Result<std::vector<Omission>> Copy(const Target& target, SourceGroup group, const Ends& ends,
-                                     Round round);
+                                     Round round,
+                                     const std::function<Status()>& may_write = nullptr);
 
  private:
   void CopyStartRule(const Target& target, const SourceGroup& queue,

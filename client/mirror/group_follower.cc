@@ -12,6 +12,8 @@ namespace {
 constexpr int64_t kFollowGroupsEveryUs = 5'000'000;
 constexpr int64_t kLookAtEndsEveryUs = 100'000;
 constexpr int64_t kReadEndsAgainUs = 2'000'000;
+/// While a reading is written, the topics' owners are checked this often.
+constexpr int64_t kCheckOwnersEveryUs = 1'000'000;
 /// Half of the shortest groups.offsets_retention_minutes.
 constexpr int64_t kRenewEveryUs = 30'000'000;
 constexpr int64_t kOffsetsBehindUs = 60'000'000;
@@ -43,6 +45,7 @@ void GroupFollower::Run() {
 Status GroupFollower::FollowOnce() {
   const int64_t read_us = SteadyUs();
   TRY_ASSIGN(const SourceCluster cluster, source_.Describe(parts_.topics));
+  TRY_ASSIGN(Generations unchanged, ReadGenerations(cluster));
   if (read_us >= renew_at_us_) {
     TRY_ASSIGN(sees_all_, SeesAllGroups(source_));
   }
@@ -54,14 +57,42 @@ Status GroupFollower::FollowOnce() {
     NoteDelay({.reason = "the source's ACLs hide " + *hidden, .topic = *hidden});
     return {};
   }
-  // The offsets that were read mean nothing in a topic that was created or deleted since.
+  // The offsets that were read mean nothing in a topic that was created, deleted, promoted or
+  // demoted since, in either cluster.
+  int64_t checked_us = SteadyUs();
+  TRY_ASSIGN(const Generations now, ReadGenerations(cluster));
+  std::erase_if(unchanged, [&now](const auto& one) {
+    return !now.contains(one.first) || now.at(one.first) != one.second;
+  });
   Ends ends;
   for (const SourcePlace& end : reached) {
-    if (cluster.Has(end.where.topic, end.topic_id) && parts_.table.IsCopied(end))
+    if (unchanged.contains(end.where.topic) && cluster.Has(end.where.topic, end.topic_id) &&
+        parts_.table.IsCopied(end))
       ends[end.where] = end.offset;
   }
-  Write(std::move(read), ends, read_us);
+  if (ends.empty()) read.groups.clear();  // nor does a queue get its setting from a standby
+  Write(std::move(read), ends, read_us, [&]() -> Status {
+    const int64_t asked_us = SteadyUs();
+    if (asked_us - checked_us < kCheckOwnersEveryUs) return {};
+    TRY_ASSIGN(const Generations later, ReadGenerations(cluster));
+    if (!std::ranges::includes(later, unchanged))
+      return Error{ErrorCode::kUnavailable, "a topic was promoted or deleted meanwhile"};
+    checked_us = asked_us;
+    return {};
+  });
   return {};
+}
+
+Result<GroupFollower::Generations> GroupFollower::ReadGenerations(
+    const SourceCluster& cluster) const {
+  TRY_ASSIGN(const auto described,
+             parts_.target.Describe(parts_.topics, /*with_partitions=*/false));
+  Generations generations;
+  for (const MirroredTopic& mirror : described.topics()) {
+    if (mirror.is_mirror() && HasSource(mirror, cluster))
+      generations[mirror.name()] = {mirror.topic_id(), mirror.generation()};
+  }
+  return generations;
 }
 
 /// The topics are listed again, since a group may have written to a new one.
@@ -102,7 +133,8 @@ Status GroupFollower::UpdateEnds(const SourceCluster& now, std::vector<SourcePla
   return {};
 }
 
-void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us) {
+void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us,
+                          const std::function<Status()>& may_write) {
   const bool renews = read_us >= renew_at_us_;
   if (renews) renew_at_us_ = read_us + kRenewEveryUs;
   std::vector<UnreadGroup> failures = std::move(read.unread);
@@ -121,8 +153,8 @@ void GroupFollower::Write(SourceGroups read, const Ends& ends, int64_t read_us) 
   for (const SourceGroup& group : read.groups) {
     if (parts_.stop.requested()) return;
     using enum GroupCopy::Round;
-    auto copied =
-        copies_[group.name].Copy(parts_.target, group, ends, renews ? kRenewing : kOrdinary);
+    auto copied = copies_[group.name].Copy(parts_.target, group, ends,
+                                           renews ? kRenewing : kOrdinary, may_write);
     if (copied.ok()) std::ranges::move(*copied, std::back_inserter(omissions));
     if (!copied.ok()) failures.push_back({group.name, copied.error()});
   }

@@ -1,9 +1,11 @@
 // GroupFollower: one thread that copies the positions of the source's groups. It reads them, then
 // the ends of all partitions, and writes them here only once the copies have reached those ends. So
-// no input counts as done whose output is still missing here.
+// no input counts as done whose output is still missing here. That wait has no limit, so a
+// reading counts only in the topics that were mirrors of the source all the while.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
@@ -34,15 +36,21 @@ class GroupFollower {
     std::string group = {};
   };
 
+  /// By topic: the id and the generation of a mirror, which change with its owner.
+  using Generations = std::map<std::string, std::pair<std::string, uint64_t>>;
+
   void Run();
   Status FollowOnce();
+  /// Of the topics that are mirrors of those in `cluster` now.
+  Result<Generations> ReadGenerations(const SourceCluster& cluster) const;
   /// Reads the source's ends, and returns them once the copies have reached them.
   Result<std::vector<SourcePlace>> AwaitEnds();
   /// Fills in the ends that are not known, and removes those of deleted topics. It fails if a
   /// partition has lost records, because the copy might then never reach its end.
   Status UpdateEnds(const SourceCluster& now, std::vector<SourcePlace>& ends);
-  /// `read_us`: when the reading of the groups began.
-  void Write(SourceGroups read, const Ends& ends, int64_t read_us);
+  /// `read_us`: when the reading of the groups began. `may_write`: see GroupCopy.
+  void Write(SourceGroups read, const Ends& ends, int64_t read_us,
+             const std::function<Status()>& may_write);
   void NoteDelay(Delay delay);
 
   const MirrorParts parts_;

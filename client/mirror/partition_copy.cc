@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "client/mirror/records.h"
+#include "server/cluster/mirror_state.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::client::mirror {
@@ -28,6 +29,11 @@ bool PartitionCopy::MayHaveLostRecords(const Ends& ends) const {
 }
 
 void PartitionCopy::Resume(const Ends& ends) {
+  if (ends.copy.has_diverged_at()) {
+    progress_.end_offset = -1;
+    progress_.stop_reason = server::DivergedReason(ends.copy.diverged_at());
+    return;
+  }
   start_ = ends.copy.start_offset();
   end_ = ends.copy.end_offset();
   progress_.source_end = ends.source_end;
@@ -159,11 +165,29 @@ void PartitionCopy::Fail(const Error& error, int64_t now_us) {
   retry_at_us_ = now_us + backoff_.NextUs();
 }
 
+void PartitionCopy::OnLeaderChanged() {
+  position_ = -1;
+  retry_at_us_ = 0;
+  progress_.end_offset = -1;
+}
+
 void PartitionCopy::Diverge(int64_t offset, const std::string& how) {
   progress_.end_offset = -1;
-  progress_.stop_reason =
-      "the source has diverged at offset " + std::to_string(offset) + " or earlier: " + how +
-      "; promote the copy with --source-lost, or delete it to have it copied again";
+  progress_.stop_reason = server::DivergedReason(offset, how);
+  v1::ImportRequest::Divergence& divergence = progress_.divergence.emplace();
+  divergence.set_offset(offset);
+  divergence.set_generation(topic_.generation);
+  must_confirm_leader_ = true;
+}
+
+void PartitionCopy::OnLeaderConfirmed(const Status& confirmed, int64_t now_us) {
+  must_confirm_leader_ = false;
+  if (confirmed.ok()) return;
+  progress_.stop_reason.clear();
+  progress_.divergence.reset();
+  Fail({confirmed.error().code,
+        "the source seems to differ from the copy, but " + confirmed.error().message},
+       now_us);
 }
 
 }  // namespace jangada::client::mirror

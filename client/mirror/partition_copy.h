@@ -1,8 +1,8 @@
 // PartitionCopy: decides what is fetched and imported next for one partition. At its start and
 // after every failure it takes the copy's end from the target, and compares the copy's last record
-// with the source before it goes on. A source that has diverged stops it for good, and one that
-// may have lost its records does not trim it. Pure: time and
-// answers come as arguments.
+// with the source before it goes on. A source that has diverged stops it for good once its leader
+// is confirmed, and one that may have lost its records does not trim it. Pure: time and answers
+// come as arguments.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@ struct FollowedTopic {
   bool is_compacted = false;
   int64_t retention_ms = -1;
   bool was_demoted = false;  // this process has just given it a source
+  uint64_t generation = 0;   // of the mirror
 };
 
 /// What others may know of a partition.
@@ -36,6 +37,7 @@ struct CopyProgress {
   bool needs_verify = false;
   std::string stop_reason = {};
   std::string failure = {};  // the last one; empty: an import has succeeded since
+  std::optional<v1::ImportRequest::Divergence> divergence = {};  // for the target to store
 };
 
 class PartitionCopy {
@@ -73,7 +75,12 @@ class PartitionCopy {
   void OnImported(const v1::ImportResponse::Partition& answer, int64_t now_us);
   void Fail(const Error& error, int64_t now_us);
   /// The log may have changed, so it is compared again.
-  void OnLeaderChanged() { position_ = -1, retry_at_us_ = 0; }
+  void OnLeaderChanged();
+
+  /// It has found a divergence, which a leader that was replaced would also show.
+  bool MustConfirmLeader() const { return must_confirm_leader_; }
+  /// If that has failed, the comparison is repeated.
+  void OnLeaderConfirmed(const Status& confirmed, int64_t now_us);
 
  private:
   struct LastRecord {
@@ -96,6 +103,7 @@ class PartitionCopy {
   const int64_t from_;
   CopyProgress progress_;
   bool has_new_source_ = topic_.was_demoted;  // until the first import
+  bool must_confirm_leader_ = false;
 
   // Below end_ while the two are compared, and beyond it where the source begins later.
   int64_t position_ = -1;

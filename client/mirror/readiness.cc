@@ -30,6 +30,11 @@ void CheckPartition(const CutOverView& view, const v1::MirrorPartition& copy,
                     std::vector<Obstacle>& obstacles) {
   const TopicPartition where{copy.topic(), copy.partition()};
   const std::string name = NameOf(where);
+  if (copy.has_diverged_at()) {
+    obstacles.push_back({name + ": " + server::DivergedReason(copy.diverged_at()), false});
+    return;
+  }
+  if (!view.confirmed.ok()) return;
   const int64_t end = view.ends.at(where);
   if (!copy.stop_reason().empty() && copy.end_offset() != end) {
     obstacles.push_back({name + " has stopped: " + copy.stop_reason()});
@@ -64,24 +69,42 @@ Result<std::map<TopicPartition, int64_t>> ReadBounds(Source& source, const Sourc
   return bounds;
 }
 
+Status ConfirmAllLeaders(Source& source, const NamePattern& topics, const SourceCluster& cluster) {
+  const std::vector<SourcePlace> places = PlacesOf(cluster);
+  const std::vector<Status> confirmed = source.ConfirmLeaders(topics, places);
+  for (size_t i = 0; i < places.size(); ++i) {
+    if (confirmed[i].ok()) continue;
+    return Error{confirmed[i].error().code,
+                 NameOf(places[i].where) + ": " + confirmed[i].error().message};
+  }
+  return {};
+}
+
 /// The source's ends are read last, so a copy that ends beyond them has diverged.
 Result<CutOverView> LookAtCutOver(Source& source, const Target& target, const NamePattern& topics,
                                   const NamePattern& groups) {
   CutOverView view;
   TRY_ASSIGN(view.mirrors, target.Describe(topics, /*with_partitions=*/true));
-  TRY_ASSIGN(view.cluster, source.Describe(topics));
+  TRY_ASSIGN(view.cluster, source.Describe(topics, Brokers::kAll));
   for (const MirroredTopic& mirror : view.mirrors.topics()) {
     if (!mirror.is_mirror() && HasSource(mirror, view.cluster))
       view.cluster.topics.erase(mirror.name());
   }
   view.groups = ReadGroupsOfBoth(source, target, view.cluster, groups, /*stable=*/true);
-  TRY_ASSIGN(view.stable_ends, ReadBounds(source, view.cluster, Bound::kStableEnd));
-  TRY_ASSIGN(view.ends, ReadBounds(source, view.cluster, Bound::kEnd));
+  const auto read_ends = [&]() -> Status {
+    TRY_ASSIGN(view.stable_ends, ReadBounds(source, view.cluster, Bound::kStableEnd));
+    TRY_ASSIGN(view.ends, ReadBounds(source, view.cluster, Bound::kEnd));
+    return ConfirmAllLeaders(source, topics, view.cluster);
+  };
+  view.confirmed = read_ends();
+  if (!view.confirmed.ok() && !IsPassing(view.confirmed.error().code))
+    return view.confirmed.error();
   return view;
 }
 
 std::vector<Obstacle> ObstaclesOf(const CutOverView& view) {
   std::vector<Obstacle> obstacles;
+  if (!view.confirmed.ok()) obstacles.push_back({view.confirmed.error().message});
   std::set<std::string> mirrored;
   std::set<TopicPartition> unseen;
   for (const MirroredTopic& mirror : view.mirrors.topics()) {

@@ -16,6 +16,7 @@ struct CutOverView {
   std::map<TopicPartition, int64_t> ends;  // at the source
   std::map<TopicPartition, int64_t> stable_ends;
   SourceGroups groups;
+  Status confirmed;  // that the ends are all there, and from leaders who still lead
 };
 
 /// Blocks.
@@ -25,6 +26,10 @@ Result<CutOverView> LookAtCutOver(Source& source, const Target& target, const Na
 /// Blocks. The error names the first partition that has no answer.
 Result<std::map<TopicPartition, int64_t>> ReadBounds(Source& source, const SourceCluster& cluster,
                                                      Bound bound);
+
+/// Blocks. Whether the leaders in `cluster` still lead: see Source::ConfirmLeaders. The error names
+/// the first partition of which that is not known.
+Status ConfirmAllLeaders(Source& source, const NamePattern& topics, const SourceCluster& cluster);
 
 struct Obstacle {
   std::string text;

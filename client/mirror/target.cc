@@ -141,6 +141,7 @@ Result<v1::DescribeMirrorsResponse> Target::Describe(const NamePattern& names,
   TRY_ASSIGN(auto all, AskLeaders<v1::DescribeMirrorsResponse>(client.core(), timeout_ms, request,
                                                                is_complete));
   v1::DescribeMirrorsResponse matching;
+  matching.set_cluster_id(all.cluster_id());
   for (MirroredTopic& topic : *all.mutable_topics()) {
     if (names.Matches(topic.name())) *matching.add_topics() = std::move(topic);
   }

@@ -27,6 +27,10 @@ FollowedTopic FollowedTopicOf(std::string mirror_id, const SourceTopic& source,
           .retention_ms = config.ok() ? config->retention_ms : -1};
 }
 
+bool IsDemoted(const MirroredTopic& topic) {
+  return topic.is_mirror() && topic.source_cluster_id().empty();
+}
+
 }  // namespace
 
 Status TopicFollower::FollowTopics() {
@@ -39,16 +43,30 @@ Status TopicFollower::FollowTopics() {
   std::vector<std::string> names;
   for (const auto& [name, topic] : cluster.topics) names.push_back(name);
   TRY_ASSIGN(const auto settings, source_.SettingsOf(names));
+  TRY_ASSIGN(const auto states, source_.MirrorStatesOf(names));
   if (SteadyUs() >= resend_at_us_) {
     settings_.clear();
     resend_at_us_ = SteadyUs() + kResendSettingsUs;
   }
   TRY(NoteVanished(cluster));
+  std::map<std::string, Refusal> left_out;
   // Before they get their source, so that a process that is killed in between does it again.
   SourceCluster demoted{.id = cluster.id, .brokers = cluster.brokers, .topics = {}};
-  for (const auto& [name, mirror] : mirrors_) {
-    if (mirror.is_mirror() && mirror.source_cluster_id().empty() && cluster.topics.contains(name))
-      demoted.topics[name] = cluster.topics.at(name);
+  for (const auto& [name, topic] : cluster.topics) {
+    const auto mirror = mirrors_.find(name);
+    const Result<server::MirrorState>& state = states.at(name);
+    const std::string why =
+        state.ok() ? WhyStandby(name, *state, cluster, described.cluster_id()) : "";
+    const bool was_mirror = mirror != mirrors_.end();
+    if (was_mirror && !mirror->second.is_mirror() && HasSource(mirror->second, cluster)) {
+      left_out[name] = {{ErrorCode::kAlreadyExists, "it was promoted"}, Uncopied::kOwnedHere};
+    } else if (!state.ok()) {
+      left_out[name] = {state.error()};
+    } else if (!why.empty()) {
+      left_out[name] = {{ErrorCode::kAlreadyExists, why}, Uncopied::kOwnedHere};
+    } else if (was_mirror && IsDemoted(mirror->second)) {
+      demoted.topics[name] = topic;
+    }
   }
   const Status handed_over = HandOverPositions(source_, parts_.target, demoted, parts_.groups);
   std::ranges::rotate(names, std::ranges::upper_bound(names, last_tried_));
@@ -57,11 +75,9 @@ Status TopicFollower::FollowTopics() {
     has_more_ = SteadyUs() > until_us;
     if (has_more_ || parts_.stop.requested()) break;
     last_tried_ = name;
-    const auto mirror = mirrors_.find(name);
     const Result<Settings>& its = settings.at(name);
-    if (mirror != mirrors_.end() && !mirror->second.is_mirror() &&
-        HasSource(mirror->second, cluster)) {
-      Refuse(name, {ErrorCode::kAlreadyExists, "it was promoted"}, Uncopied::kPromoted);
+    if (const auto refusal = left_out.find(name); refusal != left_out.end()) {
+      Refuse(name, refusal->second.error, refusal->second.why);
     } else if (!handed_over.ok() && demoted.topics.contains(name)) {
       Refuse(name, handed_over.error());
     } else if (const Status followed = its.ok() ? Follow(cluster, name, *its) : its.error();
@@ -74,6 +90,29 @@ Status TopicFollower::FollowTopics() {
   return UpdateTable(cluster);
 }
 
+/// Two mirrors may point at each other. Between a demotion and the promotion both topics are
+/// mirrors, and only the one that copies towards the next owner may go on.
+std::string TopicFollower::WhyStandby(const std::string& name, const server::MirrorState& there,
+                                      const SourceCluster& cluster,
+                                      const std::string& our_cluster_id) {
+  const auto found = mirrors_.find(name);
+  const MirroredTopic& here =
+      found == mirrors_.end() ? MirroredTopic::default_instance() : found->second;
+  const Generations now{here.generation(), there.generation};
+  Generations& seen = generations_.try_emplace(name, now).first->second;
+  seen = {now.here, now.there,
+          seen.there == now.there && (seen.has_changed_here_last || seen.here != now.here)};
+  if (!there.is_mirror() || (here.is_mirror() && HasSource(here, cluster))) return {};
+  if (there.source.cluster_id.empty()) {
+    return IsDemoted(here) && seen.has_changed_here_last
+               ? "the source's topic was demoted before this one"
+               : "";
+  }
+  const bool is_our_copy = there.source.cluster_id == our_cluster_id ||
+                           there.source.topic_id.ToString() == here.topic_id();
+  return is_our_copy ? "the source's topic is a mirror of this cluster" : "";
+}
+
 Status TopicFollower::Follow(const SourceCluster& cluster, const std::string& name,
                              const Settings& settings) {
   const SourceTopic& source = cluster.topics.at(name);
@@ -82,6 +121,7 @@ Status TopicFollower::Follow(const SourceCluster& cluster, const std::string& na
   const bool is_mirror = mirror != mirrors_.end() && mirror->second.is_mirror();
   if (is_mirror && followed_.contains(name) &&
       followed_[name].mirror_id == mirror->second.topic_id() &&
+      followed_[name].generation == mirror->second.generation() &&
       HasSource(mirror->second, cluster) &&
       mirror->second.partitions() == std::ssize(source.partitions) && sent != settings_.end() &&
       sent->second == settings) {
@@ -91,7 +131,8 @@ Status TopicFollower::Follow(const SourceCluster& cluster, const std::string& na
   request.set_replication_factor(replicas_);
   TRY_ASSIGN(const v1::FollowResponse response, parts_.target.Follow(request));
   followed_[name] = FollowedTopicOf(response.topic_id(), source, settings);
-  followed_[name].was_demoted = is_mirror && mirror->second.source_cluster_id().empty();
+  followed_[name].was_demoted = is_mirror && IsDemoted(mirror->second);
+  followed_[name].generation = is_mirror ? mirror->second.generation() : 1;
   settings_[name] = settings;
   refused_settings_[name] = {response.refused_configs().begin(), response.refused_configs().end()};
   notices_.Say("topic " + name, "mirroring " + name + " with " +
@@ -113,6 +154,7 @@ Status TopicFollower::NoteVanished(const SourceCluster& cluster) {
   std::erase_if(refusals_, is_gone);
   std::erase_if(followed_, is_gone);
   std::erase_if(settings_, is_gone);
+  std::erase_if(generations_, is_gone);
   std::erase_if(refused_settings_, is_gone);
   for (const std::string& name : vanished) {
     if (hidden.contains(name)) {
@@ -152,7 +194,7 @@ const MirroredTopic* TopicFollower::StoppedBy(const std::string& topic,
 std::vector<Omission> TopicFollower::ListOmissions() const {
   std::vector<Omission> omissions;
   for (const auto& [name, refusal] : refusals_) {
-    if (refusal.why == Uncopied::kPromoted || StoppedBy(name, refusal) != nullptr) continue;
+    if (refusal.why == Uncopied::kOwnedHere || StoppedBy(name, refusal) != nullptr) continue;
     const char* const what = followed_.contains(name) ? " does not get new partitions or settings: "
                                                       : " is not mirrored: ";
     omissions.push_back({name, name + what + refusal.error.message,
@@ -200,6 +242,7 @@ void TopicFollower::ReportStops(const Status& outcome) {
     ImportPart& part = *requests.back().add_partitions() = ProbeOf(where, id);
     part.mutable_report()->set_stop_reason(ToUtf8(reason));
     if (offsets_us) part.mutable_report()->set_offsets_ago_ms((SteadyUs() - *offsets_us) / 1000);
+    return &part;
   };
   for (const auto& [name, refusal] : refusals_) {
     const MirroredTopic* const mirror = StoppedBy(name, refusal);
@@ -215,7 +258,11 @@ void TopicFollower::ReportStops(const Status& outcome) {
     const std::string name = NameOf(news.where);
     notices_.Say(name,
                  reason.empty() ? "" : std::string(name).append(" has stopped: ").append(reason));
-    if (!reason.empty()) report(news.where, news.mirror_id, reason, news.offsets_us);
+    if (!reason.empty()) {
+      ImportPart* const part = report(news.where, news.mirror_id, reason, news.offsets_us);
+      // With each report, since the cluster's feature level may rise later.
+      if (news.progress.divergence) *part->mutable_divergence() = *news.progress.divergence;
+    }
     notices_.Say("kept " + name, news.progress.kept_end == 0
                                      ? ""
                                      : KeptRecords(news.where, news.progress.kept_end));

@@ -40,6 +40,17 @@ class TopicFollower {
   size_t followed() const { return followed_.size(); }
 
  private:
+  /// The generations of a topic and of the source's, as they were last seen.
+  struct Generations {
+    uint64_t here = 0;
+    uint64_t there = 0;
+    bool has_changed_here_last = false;
+  };
+
+  /// Why the source's topic is older than this cluster's, so that copying it would set groups back
+  /// and look like a divergence. Empty: it is not.
+  std::string WhyStandby(const std::string& name, const server::MirrorState& there,
+                         const SourceCluster& cluster, const std::string& our_cluster_id);
   Status Follow(const SourceCluster& cluster, const std::string& name, const Settings& settings);
   Status NoteVanished(const SourceCluster& cluster);
   void Refuse(const std::string& topic, const Error& error, Uncopied why = Uncopied::kRefused);
@@ -56,6 +67,7 @@ class TopicFollower {
   std::map<std::string, FollowedTopic> followed_;
   std::map<std::string, Settings> settings_;  // of the followed topics, as they were last sent
   std::map<std::string, Refusal> refusals_;
+  std::map<std::string, Generations> generations_;
   std::map<std::string, Settings> refused_settings_;  // by topic, with the reasons as values
   std::string last_tried_;  // a round begins behind it, so that a slow refusal starves no topic
   int64_t resend_at_us_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "client/mirror/clock.h"
+#include "client/mirror/position_plan.h"
+#include "client/mirror/readiness.h"
 
 namespace jangada::client::mirror {
 namespace {
@@ -39,13 +41,28 @@ Result<T> Verifier::AskSource(const TopicPartition& where,
         cluster_.topics.at(where.topic).partitions.at(static_cast<size_t>(where.partition));
     Result<T> answer = ask({where, id, leader});
     if (answer.ok()) return answer;
-    TRY_ASSIGN(const SourceCluster now, source_.Describe(topics_));
-    const auto topic = now.topics.find(where.topic);
-    if (topic != now.topics.end() && topic->second.id == id &&
-        where.partition < std::ssize(topic->second.partitions)) {
-      cluster_.topics[where.topic] = topic->second;
-    }
+    TRY(FollowLeaders(Brokers::kSome));
     return answer;
+  });
+}
+
+Status Verifier::FollowLeaders(Brokers asked) {
+  TRY_ASSIGN(const SourceCluster now, source_.Describe(topics_, asked));
+  for (auto& [name, topic] : cluster_.topics) {
+    int32_t partition = 0;
+    for (SourceLeader& leader : topic.partitions)
+      leader = now.LeaderOf(name, topic.id, partition++);
+  }
+  return {};
+}
+
+Result<Ends> Verifier::ConfirmedEnds() {
+  bool is_first_try = true;
+  return Patiently<Ends>(patience_us_, [&]() -> Result<Ends> {
+    if (!std::exchange(is_first_try, false)) TRY(FollowLeaders(Brokers::kAll));
+    TRY_ASSIGN(Ends ends, ReadBounds(source_, cluster_, Bound::kEnd));
+    TRY(ConfirmAllLeaders(source_, topics_, cluster_));
+    return ends;
   });
 }
 
@@ -80,13 +97,15 @@ ComparedLog Verifier::CopiedLog(const TopicPartition& where) const {
   return {read, end};
 }
 
-Result<Verified> Verifier::Compare(const v1::MirrorPartition& copy, bool is_compacted,
-                                   int64_t from) {
+Result<Verified> Verifier::Compare(const v1::MirrorPartition& copy, int64_t source_end,
+                                   bool is_compacted, int64_t from) {
   Verified verified{.where = {copy.topic(), copy.partition()},
                     .range = {.from = -1, .is_compacted = is_compacted}};
   const TopicPartition& where = verified.where;
   ComparedRange& range = verified.range;
-  TRY_ASSIGN(verified.source_end, SourceBound(where, Bound::kEnd));
+  verified.source_end = source_end;
+  verified.leader =
+      cluster_.LeaderOf(where.topic, cluster_.topics.at(where.topic).id, where.partition);
   range.to = std::min(copy.end_offset(), verified.source_end);
   for (Error outrun;;) {
     TRY_ASSIGN(verified.source_start, SourceBound(where, Bound::kStart));
@@ -104,8 +123,56 @@ Result<Verified> Verifier::Compare(const v1::MirrorPartition& copy, bool is_comp
   if (verified.comparison.first_difference < 0 && copy.end_offset() > verified.source_end) {
     verified.comparison.first_difference = verified.source_end;
     verified.comparison.difference = "the source ends there, and the copy goes on";
+    verified.comparison.has_diverged = true;
   }
   return verified;
+}
+
+Status Verifier::StoreDivergence(const Verified& verified, const MirroredTopic& mirror) {
+  // A cluster that was restored from the source's backup has the same topics, and fewer records.
+  if (!verified.comparison.has_diverged || mirror.source_cluster_id() != cluster_.id) return {};
+  const SourcePlace place{verified.where, cluster_.topics.at(mirror.name()).id, verified.leader};
+  TRY(source_.ConfirmLeaders(topics_, {place}).front());
+  v1::ImportRequest request;
+  ImportPart& part = *request.add_partitions() = ProbeOf(verified.where, mirror.topic_id());
+  part.mutable_divergence()->set_offset(verified.comparison.first_difference);
+  part.mutable_divergence()->set_generation(mirror.generation());
+  TRY(target_.Import({}, request).front());
+  return {};
+}
+
+/// Both clusters may be in use, so each end is read after the offset that it is compared with.
+Result<std::vector<std::string>> Verifier::GroupsBeyondCopies(const NamePattern& groups,
+                                                              Ends copy_ends) {
+  std::vector<std::string> found;
+  TRY_ASSIGN(const GroupListView listed, target_.client.ListGroups(target_.timeout_ms));
+  for (const GroupEntry& entry : listed.groups) {
+    if (!groups.Matches(entry.group)) continue;
+    Result<Positions> beyond = target_.PositionsOf({entry.group});
+    if (!beyond.ok() && beyond.error().code == ErrorCode::kPermissionDenied) continue;  // not ours
+    if (!beyond.ok()) return beyond.error();
+    const auto is_within = [&copy_ends](const auto& one) {
+      return !copy_ends.contains(one.first) || one.second.offset <= copy_ends.at(one.first);
+    };
+    for (const auto& one : *beyond) {
+      if (is_within(one)) continue;
+      TRY_ASSIGN(const auto now, target_.client.EndOffsets(one.first.topic, target_.timeout_ms));
+      for (const auto& [where, end] : now) {
+        if (copy_ends.contains(where)) copy_ends[where] = end;
+      }
+    }
+    std::erase_if(*beyond, is_within);
+    if (beyond->empty()) continue;
+    TRY_ASSIGN(const Positions at_source, ReadOffsetsOf(source_, cluster_, entry.group));
+    TRY_ASSIGN(const Ends source_ends, ConfirmedEnds());
+    for (const auto& [where, position] : *beyond) {
+      if (OffsetIn(at_source, where) > source_ends.at(where)) continue;
+      found.push_back("group '" + entry.group + "' has offset " + std::to_string(position.offset) +
+                      " in " + NameOf(where) + ", beyond the copy's end at " +
+                      std::to_string(copy_ends.at(where)) + "; reset or delete the group here");
+    }
+  }
+  return found;
 }
 
 }  // namespace jangada::client::mirror

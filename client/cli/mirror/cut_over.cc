@@ -57,7 +57,8 @@ class Promotion {
       if (group.is_queue) SkipFinishedJobs(group);
       TRY(CopyPositions(group));
     }
-    TRY_ASSIGN(const std::vector<std::string> early, ReadMovedEnds());
+    TRY(CheckGroupsWithinCopies());
+    TRY_ASSIGN(const std::vector<std::string> early, AwaitMovedEnds());
     if (!early.empty()) return NotPromoted(early);
     for (const mirror::MirroredTopic& topic : view_.mirrors.topics()) {
       if (topic.is_mirror()) TRY(setup_.target.Promote(topic.name()));
@@ -128,13 +129,18 @@ class Promotion {
     for (const v1::MirrorPartition& copy : view_.mirrors.partitions()) {
       if (!view_.cluster.topics.contains(copy.topic()) || copy.end_offset() == copy.start_offset())
         continue;
-      TRY_ASSIGN(
-          const mirror::Verified tail,
-          verifier.Compare(copy, compacted.contains(copy.topic()), copy.records_end_offset() - 1));
+      TRY_ASSIGN(const mirror::Verified tail,
+                 verifier.Compare(copy, view_.ends.at({copy.topic(), copy.partition()}),
+                                  compacted.contains(copy.topic()), copy.records_end_offset() - 1));
       if (tail.comparison.first_difference < 0) continue;
       differences.push_back(mirror::NameOf(tail.where) + " has diverged at offset " +
                             std::to_string(tail.comparison.first_difference) + ": " +
                             tail.comparison.difference);
+      const Status stored = verifier.StoreDivergence(
+          tail, *std::ranges::find_if(view_.mirrors.topics(), [&copy](const auto& topic) {
+            return topic.name() == copy.topic();
+          }));
+      if (!stored.ok()) differences.back() += "; that is not stored: " + stored.error().message;
     }
     return differences.empty() ? Status() : NotPromoted(differences);
   }
@@ -190,20 +196,34 @@ class Promotion {
     return {};
   }
 
+  Status CheckGroupsWithinCopies() {
+    mirror::Verifier verifier(&source_, setup_.target, setup_.topics, view_.cluster);
+    TRY_ASSIGN(const std::vector<std::string> beyond,
+               verifier.GroupsBeyondCopies(setup_.groups, view_.ends));
+    return beyond.empty() ? Status() : NotPromoted(beyond);
+  }
+
   Result<std::vector<std::string>> ReadMovedEnds() {
-    TRY_ASSIGN(mirror::SourceCluster now, source_.Describe(setup_.topics));
+    TRY_ASSIGN(mirror::SourceCluster now, source_.Describe(setup_.topics, mirror::Brokers::kAll));
     for (const mirror::MirroredTopic& topic : view_.mirrors.topics()) {
       if (!topic.is_mirror()) now.topics.erase(topic.name());
     }
     TRY_ASSIGN(const auto ends, mirror::ReadBounds(source_, now, mirror::Bound::kEnd));
+    TRY(mirror::ConfirmAllLeaders(source_, setup_.topics, now));
     return MovedEnds(view_.ends, ends);
   }
 
-  Status CheckSourceStayed() {
+  /// It waits out a change of leaders.
+  Result<std::vector<std::string>> AwaitMovedEnds() {
     const int64_t deadline_us = NowUs() + context_.timeout_ms * 1000;
     Result<std::vector<std::string>> moved = ReadMovedEnds();
     while (!moved.ok() && NowUs() < deadline_us && never_.Pause(kLookAtCutOverUs))
       moved = ReadMovedEnds();
+    return moved;
+  }
+
+  Status CheckSourceStayed() {
+    const Result<std::vector<std::string>> moved = AwaitMovedEnds();
     if (!moved.ok()) {
       return Error{moved.error().code,
                    "the topics are promoted, but whether the source has taken records meanwhile is "

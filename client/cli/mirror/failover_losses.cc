@@ -56,6 +56,9 @@ Lines AgesOfCopies(Copies copies) {
     if (one.lag_records() > 0)
       line += "; it lacks at least " + Counted(one.lag_records(), "record");
     if (one.needs_verify()) line += "; it may lack tombstones";
+    if (one.has_diverged_at())
+      line += "; it has diverged from the source at offset " + std::to_string(one.diverged_at()) +
+              " or earlier";
     lines.push_back(line);
   }
   return lines;

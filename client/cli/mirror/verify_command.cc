@@ -36,6 +36,8 @@ struct VerifyReport {
       has_other_records = true;
       differences.push_back(name + " at offset " + std::to_string(found.first_difference) + ": " +
                             found.difference);
+    } else if (copy.has_diverged_at()) {
+      differences.push_back(name + ": " + server::DivergedReason(copy.diverged_at()));
     } else if (!copy.stop_reason().empty() && copy.end_offset() < one.source_end) {
       differences.push_back(name + " has stopped: " + copy.stop_reason());
     }
@@ -179,6 +181,34 @@ Status PrintVerified(const Context& context, const VerifyReport& report) {
                    : "the copy and its source differ; `jangada mirror status` says what to do"};
 }
 
+/// Has the partition remember what the comparison has found.
+Status StoreVerdict(const mirror::Target& target, mirror::Verifier& verifier,
+                    const mirror::MirroredTopic& topic, const v1::MirrorPartition& copy,
+                    const mirror::Verified& verified, VerifyReport& report) {
+  const std::string name = mirror::NameOf(verified.where);
+  if (const Status stored = verifier.StoreDivergence(verified, topic); !stored.ok())
+    report.notes.push_back("the divergence of " + name +
+                           " is not stored: " + stored.error().message);
+  if (!copy.needs_verify() || verified.comparison.first_difference >= 0) return {};
+  v1::ImportRequest passed;
+  mirror::ImportPart& part = *passed.add_partitions() =
+      mirror::ProbeOf(verified.where, topic.topic_id());
+  part.set_verified_end(copy.end_offset());
+  TRY_ASSIGN(const auto answer, mirror::ImportAnswer(target.Import({}, passed).front()));
+  if (answer.state().needs_verify())
+    report.notes.push_back(name + " must be verified again when it has caught up");
+  return {};
+}
+
+void AddGroupsBeyondCopies(const Result<std::vector<std::string>>& beyond, VerifyReport& report) {
+  if (!beyond.ok()) {
+    report.notes.push_back("the groups' offsets are not compared with the copies' ends: " +
+                           beyond.error().message);
+    return;
+  }
+  report.differences.insert(report.differences.end(), beyond->begin(), beyond->end());
+}
+
 Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
   TRY_ASSIGN(MirrorSetup setup, MirrorSetup::Make(context, options));
   if (context.timeout_given)
@@ -186,12 +216,13 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
   const mirror::Stop never;
   mirror::Source source(setup.source, never.requested());
   TRY_ASSIGN(auto mirrors, setup.target.Describe(setup.topics, /*with_partitions=*/true));
-  TRY_ASSIGN(const mirror::SourceCluster cluster, source.Describe(setup.topics));
+  TRY_ASSIGN(mirror::SourceCluster cluster, source.Describe(setup.topics, mirror::Brokers::kAll));
   if (mirrors.topics().empty() && cluster.topics.empty()) return NoneMatches("topic", options);
   TRY_ASSIGN(const std::set<std::string> compacted, setup.target.CompactedTopics());
   VerifyReport report;
   const auto topics = Comparable(mirrors, cluster, report);
   TRY(CompareSettings(setup.target, source, topics, report));
+  std::erase_if(cluster.topics, [&topics](const auto& one) { return !topics.contains(one.first); });
   int64_t total = 0;
   int64_t done = 0;
   for (const v1::MirrorPartition& copy : mirrors.partitions()) {
@@ -206,27 +237,25 @@ Status VerifyMirrors(const Context& context, const MirrorOptions& options) {
   });
   const int64_t timeout_us = context.timeout_ms * 1000;
   if (context.timeout_given) verifier.set_patience_us(timeout_us);
+  const Result<mirror::Ends> ends = verifier.ConfirmedEnds();
+  if (!ends.ok())
+    return Error{ends.error().code, "the source's ends are not known: " + ends.error().message};
+  mirror::Ends copy_ends;
   for (const v1::MirrorPartition& copy : mirrors.partitions()) {
     const auto topic = topics.find(copy.topic());
     if (topic == topics.end()) continue;
     const TopicPartition where{copy.topic(), copy.partition()};
     const Result<mirror::Verified> verified =
-        verifier.Compare(copy, compacted.contains(copy.topic()));
+        verifier.Compare(copy, ends->at(where), compacted.contains(copy.topic()));
     if (!verified.ok())
       return Error{verified.error().code,
                    mirror::NameOf(where) + " cannot be compared: " + verified.error().message};
     report.Add(*verified, copy);
-    if (!copy.needs_verify() || verified->comparison.first_difference >= 0) continue;
-    v1::ImportRequest passed;
-    mirror::ImportPart& part = *passed.add_partitions() =
-        mirror::ProbeOf(where, topic->second.topic_id());
-    part.set_verified_end(copy.end_offset());
-    TRY_ASSIGN(const auto answer, mirror::ImportAnswer(setup.target.Import({}, passed).front()));
-    if (answer.state().needs_verify())
-      report.notes.push_back(mirror::NameOf(where) +
-                             " must be verified again when it has caught up");
+    copy_ends[where] = copy.end_offset();
+    TRY(StoreVerdict(setup.target, verifier, topic->second, copy, *verified, report));
   }
   bar.Wipe();
+  AddGroupsBeyondCopies(verifier.GroupsBeyondCopies(setup.groups, std::move(copy_ends)), report);
   TRY(AwaitReport(
       setup, context.timeout_given ? std::min(timeout_us, kReportPatienceUs) : kReportPatienceUs,
       mirrors));

@@ -37,6 +37,9 @@ Error SourceError(kafka::Code code) {
     case kUnknownLeaderEpoch:
     case kOffsetNotAvailable:
       return {ErrorCode::kUnavailable, "its leader at the source is changing"};
+    case kCoordinatorNotAvailable:
+    case kNotCoordinator:
+      return {ErrorCode::kUnavailable, "its coordinator at the source is changing"};
     case kUnstableOffsetCommit:
       return {ErrorCode::kUnavailable, "an open transaction commits its offsets"};
     default:
@@ -52,7 +55,7 @@ Status SourceConnection::Connect() {
 }
 
 Status SourceConnection::Open() {
-  socket_ = std::make_unique<SourceSocket>(options_, stop_);
+  socket_ = std::make_unique<SourceSocket>(options_, is_stopped_);
   offered_.clear();
   reconnect_at_us_ = std::numeric_limits<int64_t>::max();
   TRY(socket_->Connect(address_));

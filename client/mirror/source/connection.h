@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -29,11 +28,12 @@ Error SourceError(kafka::Code code);
 
 class SourceConnection {
  public:
-  /// `options` and `stop` outlive the connection.
-  SourceConnection(HostPort address, const SourceOptions& options, const std::atomic<bool>& stop)
-      : address_(std::move(address)), options_(options), stop_(stop) {}
+  /// `options` outlives the connection.
+  SourceConnection(HostPort address, const SourceOptions& options, StopCheck is_stopped)
+      : address_(std::move(address)), options_(options), is_stopped_(std::move(is_stopped)) {}
 
   const HostPort& address() const { return address_; }
+  bool is_open() const { return socket_ != nullptr; }
 
   /// The errors name the broker. kUnavailable, kPermissionDenied, kUnsupportedVersion.
   Status Connect();
@@ -79,7 +79,7 @@ class SourceConnection {
 
   const HostPort address_;
   const SourceOptions& options_;
-  const std::atomic<bool>& stop_;
+  const StopCheck is_stopped_;
 
   std::unique_ptr<SourceSocket> socket_;  // null: not connected
   std::map<int16_t, Versions> offered_;   // by key; empty until the broker has answered

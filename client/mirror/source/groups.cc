@@ -13,6 +13,8 @@
 namespace jangada::client::mirror {
 namespace {
 
+constexpr size_t kCoordinatorsAtOnce = 500;
+
 Status CheckCode(kafka::Code code) {
   return code == kafka::Code::kNone ? Status() : SourceError(code);
 }
@@ -30,8 +32,9 @@ Result<Positions> ReadCommittedOffsets(SourceConnection& coordinator, const std:
     for (const auto& partition : topic.partitions) {
       TRY(CheckCode(partition.error_code));
       if (partition.committed_offset < 0) continue;
-      positions[{topic.name, partition.index}] = {partition.committed_offset,
-                                                  partition.metadata.value_or("")};
+      positions[{topic.name, partition.index}] = {.offset = partition.committed_offset,
+                                                  .metadata = partition.metadata.value_or(""),
+                                                  .leader_epoch = partition.committed_leader_epoch};
     }
   }
   return positions;
@@ -107,22 +110,129 @@ Error OffsetsUnread(const std::string& group, const Error& error) {
   return {error.code, "the offsets of group '" + group + "' cannot be read: " + error.message};
 }
 
+/// By group, as the broker with the newest view names them.
+Result<std::map<std::string, Result<int32_t>>> FindCoordinators(
+    Source& source, const std::vector<std::string>& groups) {
+  constexpr Versions kForMany{4, 4};
+  std::map<std::string, Result<int32_t>> coordinators;
+  const auto add = [&coordinators](const std::string& group, const auto& found) {
+    coordinators.emplace(group, found.error_code == kafka::Code::kNone
+                                    ? Result<int32_t>(found.node_id)
+                                    : SourceError(found.error_code));
+  };
+  SourceConnection& broker = source.NewestBroker();
+  TRY(broker.Connect());
+  const bool takes_many = broker.Offers(kafka::FindCoordinatorRequest::kKey, kForMany);
+  for (auto next = groups.begin(); next != groups.end();) {
+    kafka::FindCoordinatorRequest request;
+    if (!takes_many) {
+      request.key = *next++;
+      TRY_ASSIGN(const auto found, broker.Call(request, {1, 3}));
+      add(request.key, found);
+      continue;
+    }
+    while (next != groups.end() && request.coordinator_keys.size() < kCoordinatorsAtOnce)
+      request.coordinator_keys.push_back(*next++);
+    TRY_ASSIGN(const auto found, broker.Call(request, kForMany));
+    for (const auto& one : found.coordinators) add(one.key, one);
+  }
+  for (const std::string& group : groups)
+    coordinators.emplace(group, SourceError(kafka::Code::kCoordinatorNotAvailable));
+  return coordinators;
+}
+
+using EpochOfPartition = std::pair<TopicPartition, int32_t>;
+
+/// A request may name each partition once, so it takes one for each epoch of a partition.
+std::map<EpochOfPartition, Result<int64_t>> ReadEpochEnds(Source& source,
+                                                          const SourceCluster& cluster,
+                                                          std::set<EpochOfPartition> wanted) {
+  std::map<EpochOfPartition, Result<int64_t>> ends;
+  while (!wanted.empty()) {
+    std::vector<SourcePlace> places;
+    std::vector<int32_t> epochs;
+    for (const auto& [where, epoch] : wanted) {
+      if (!places.empty() && places.back().where == where) continue;
+      const Uuid& id = cluster.topics.at(where.topic).id;
+      places.push_back({where, id, cluster.LeaderOf(where.topic, id, where.partition)});
+      epochs.push_back(epoch);
+    }
+    std::vector<Result<int64_t>> answers = source.EndsOfEpochs(places, epochs);
+    for (size_t i = 0; i < places.size(); ++i) {
+      wanted.erase({places[i].where, epochs[i]});
+      ends.emplace(EpochOfPartition(places[i].where, epochs[i]), std::move(answers[i]));
+    }
+  }
+  return ends;
+}
+
+/// An unclean election or a restore gives the offsets of lost records to new ones. A consumer finds
+/// that by the leader epoch of its group's commit, and goes back to where that epoch ends
+/// (KIP-320). The epoch means nothing in the copy, so the position goes back now. Members do that
+/// themselves.
+void RewindToEpochEnds(Source& source, const SourceCluster& cluster, SourceGroups& all) {
+  const auto is_in_doubt = [&cluster](const SourceGroup& group, const TopicPartition& where,
+                                      const GroupPosition& position) {
+    const Uuid& id = cluster.topics.at(where.topic).id;
+    return !group.has_members && position.leader_epoch >= 0 &&
+           position.leader_epoch != cluster.LeaderOf(where.topic, id, where.partition).epoch;
+  };
+  std::set<EpochOfPartition> wanted;
+  for (const SourceGroup& group : all.groups) {
+    for (const auto& [where, position] : group.positions) {
+      if (is_in_doubt(group, where, position)) wanted.emplace(where, position.leader_epoch);
+    }
+  }
+  const auto ends = ReadEpochEnds(source, cluster, std::move(wanted));
+  const auto rewind = [&](SourceGroup& group) -> Status {
+    for (auto& [where, position] : group.positions) {
+      if (!is_in_doubt(group, where, position)) continue;
+      const Result<int64_t>& end = ends.at({where, position.leader_epoch});
+      if (!end.ok()) return Error{end.error().code, NameOf(where) + ": " + end.error().message};
+      if (*end >= 0 && *end < position.offset)
+        position.lost_offset = std::exchange(position.offset, *end);
+    }
+    return {};
+  };
+  for (SourceGroup& group : std::exchange(all.groups, {})) {
+    if (const Status rewound = rewind(group); rewound.ok()) {
+      all.groups.push_back(std::move(group));
+    } else {
+      all.unread.push_back({group.name, OffsetsUnread(group.name, rewound.error())});
+    }
+  }
+}
+
 }  // namespace
 
 SourceGroups ReadGroups(Source& source, const SourceCluster& cluster, const NamePattern& names,
                         bool stable) {
   SourceGroups all;
-  // A broker lists the groups that it coordinates.
+  // A broker lists the groups that it coordinates, or that it did before it was cut off.
+  std::set<std::string> listed_elsewhere;
+  std::set<std::string> listed_by_coordinator;
   const auto add_groups_of = [&](int32_t broker) -> Status {
-    TRY_ASSIGN(SourceConnection* const coordinator, source.Broker(broker));
-    TRY_ASSIGN(const auto listed, coordinator->Call(kafka::ListGroupsRequest(), {1, 5}));
+    TRY_ASSIGN(SourceConnection* const lister, source.Broker(broker));
+    TRY_ASSIGN(auto listed, lister->Call(kafka::ListGroupsRequest(), {1, 5}));
     TRY(CheckCode(listed.error_code));
+    std::erase_if(listed.groups,
+                  [&names](const auto& one) { return !names.Matches(one.group_id); });
+    std::vector<std::string> ids;
+    ids.reserve(listed.groups.size());
+    for (const auto& one : listed.groups) ids.push_back(one.group_id);
+    TRY_ASSIGN(const auto coordinators, FindCoordinators(source, ids));
     for (const auto& one : listed.groups) {
-      if (!names.Matches(one.group_id)) continue;
-      Result<SourceGroup> group = ReadListed(*coordinator, cluster, one, stable);
+      const Result<int32_t>& coordinator = coordinators.at(one.group_id);
+      if (coordinator.ok() && *coordinator != broker) {
+        listed_elsewhere.insert(one.group_id);
+        continue;
+      }
+      if (!listed_by_coordinator.insert(one.group_id).second) continue;
+      Result<SourceGroup> group =
+          coordinator.ok() ? ReadListed(*lister, cluster, one, stable) : coordinator.error();
       if (!group.ok()) {
         all.unread.push_back({one.group_id, OffsetsUnread(one.group_id, group.error())});
-        TRY(coordinator->Connect());
+        TRY(lister->Connect());
       } else if (!group->positions.empty()) {
         all.groups.push_back(*std::move(group));
       }
@@ -135,6 +245,12 @@ SourceGroups ReadGroups(Source& source, const SourceCluster& cluster, const Name
     all.unread.push_back(
         {{}, {added.error().code, "groups cannot be listed: " + added.error().message}});
   }
+  for (const std::string& group : listed_elsewhere) {
+    if (!listed_by_coordinator.contains(group))
+      all.unread.push_back(
+          {group, OffsetsUnread(group, SourceError(kafka::Code::kNotCoordinator))});
+  }
+  RewindToEpochEnds(source, cluster, all);
   std::ranges::sort(all.groups, {}, &SourceGroup::name);
   return all;
 }
@@ -145,7 +261,7 @@ Result<std::vector<SourceGroup>> ReadConfiguredQueues(Source& source, const Name
   TRY_ASSIGN(const std::vector<std::string> configured, source.ConfiguredGroups());
   for (const std::string& name : configured) {
     if (!names.Matches(name) || known.contains(name)) continue;
-    TRY_ASSIGN(const std::string rule, ReadStartRule(source.AnyBroker(), name));
+    TRY_ASSIGN(const std::string rule, ReadStartRule(source.NewestBroker(), name));
     if (!rule.empty() && rule != "latest")
       queues.push_back({.name = name, .is_queue = true, .start_rule = rule});
   }
@@ -155,16 +271,19 @@ Result<std::vector<SourceGroup>> ReadConfiguredQueues(Source& source, const Name
 Result<Positions> ReadOffsetsOf(Source& source, const SourceCluster& cluster,
                                 const std::string& group) {
   const auto read = [&]() -> Result<Positions> {
-    kafka::FindCoordinatorRequest request;
-    request.key = group;
-    TRY_ASSIGN(const auto found, source.AnyBroker().Call(request, {1, 3}));
-    TRY(CheckCode(found.error_code));
-    TRY_ASSIGN(SourceConnection* const coordinator, source.Broker(found.node_id));
+    TRY_ASSIGN(const auto coordinators, FindCoordinators(source, {group}));
+    const Result<int32_t>& broker = coordinators.at(group);
+    if (!broker.ok()) return broker.error();
+    TRY_ASSIGN(SourceConnection* const coordinator, source.Broker(*broker));
     return ReadCommittedOffsets(*coordinator, group, /*stable=*/false);
   };
   Result<Positions> positions = read();
   if (!positions.ok()) return OffsetsUnread(group, positions.error());
-  return InTopicsOf(cluster, *std::move(positions));
+  SourceGroups one;
+  one.groups.push_back({.name = group, .positions = InTopicsOf(cluster, *std::move(positions))});
+  RewindToEpochEnds(source, cluster, one);
+  if (!one.unread.empty()) return one.unread.front().error;
+  return std::move(one.groups.front().positions);
 }
 
 }  // namespace jangada::client::mirror

@@ -15,9 +15,13 @@ namespace jangada::client::mirror {
 struct GroupPosition {
   int64_t offset = -1;  // at the source, -1 is a queue that has not begun in the partition
   std::string metadata = {};
-  // These two are not compared.
-  bool is_mirrored = false;  // here: a mirror has written it, and no consumer
-  int64_t unfinished = -1;   // at the source: of a queue's jobs; -1: not known
+  // The rest is not compared.
+  bool is_mirrored = false;   // here: a mirror has written it, and no consumer
+  int64_t unfinished = -1;    // at the source: of a queue's jobs; -1: not known
+  int32_t leader_epoch = -1;  // at the source: of the commit; -1: it names none
+  /// At the source: the offset that the group has committed, where the records before it were lost
+  /// and `offset` is where that loss began; else -1.
+  int64_t lost_offset = -1;
 
   friend bool operator==(const GroupPosition& a, const GroupPosition& b) {
     return a.offset == b.offset && a.metadata == b.metadata;
@@ -46,7 +50,8 @@ struct SourceGroups {
 };
 
 /// The groups that match `names` and have a position in one of the topics of `cluster`. With
-/// `stable`, a group whose offsets an open transaction may still change is unread.
+/// `stable`, a group whose offsets an open transaction may still change is unread. A group without
+/// members stands where its next consumer would begin: see GroupPosition::lost_offset.
 SourceGroups ReadGroups(Source& source, const SourceCluster& cluster, const NamePattern& names,
                         bool stable);
 

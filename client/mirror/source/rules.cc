@@ -49,7 +49,7 @@ Result<kafka::DescribeAclsResponse> DescribeAllAcls(Source& source) {
   kafka::DescribeAclsRequest request;
   kafka::WireAclFilter& filter = request.filter;
   filter.resource_type = filter.pattern_type = filter.operation = filter.permission = kAnyInFilter;
-  return source.AnyBroker().Call(request, {1, 3});
+  return source.NewestBroker().Call(request, {1, 3});
 }
 
 /// Whether there is something to read. A source that is too old has no such things.
@@ -66,7 +66,7 @@ bool IsReadable(const auto& response, const std::string& what, SourceRules& rule
 void AddUserCommands(Source& source, SourceRules& rules) {
   kafka::DescribeUserScramCredentialsRequest request;
   request.users.emplace();  // all; Kafka 4.4 sends no refusal if the list is null
-  const auto response = source.AnyBroker().Call(request, {0, 0});
+  const auto response = source.NewestBroker().Call(request, {0, 0});
   if (!IsReadable(response, "users", rules) || response->results.empty()) return;
   for (const auto& one : response->results) {
     rules.commands.push_back(std::string("jangada user create ") +
@@ -112,7 +112,7 @@ void AddAclCommands(Source& source, SourceRules& rules) {
 
 void AddQuotaCommands(Source& source, SourceRules& rules) {
   constexpr double kGreatestRate = 1e18;
-  const auto response = source.AnyBroker().Call(kafka::DescribeClientQuotasRequest(), {0, 1});
+  const auto response = source.NewestBroker().Call(kafka::DescribeClientQuotasRequest(), {0, 1});
   if (!IsReadable(response, "quotas", rules)) return;
   const auto& entries = response->entries;
   if (!entries) return;

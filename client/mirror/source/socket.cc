@@ -100,7 +100,7 @@ Status SourceSocket::Await(int16_t events, int64_t grace_ms) const {
   pollfd watched{.fd = fd_, .events = events, .revents = 0};
   for (int64_t left_ms = options_.timeout_ms + grace_ms; left_ms > 0;
        left_ms -= kLookAtStopEveryMs) {
-    if (stop_) return Error{ErrorCode::kShuttingDown, "was left"};
+    if (is_stopped_()) return Error{ErrorCode::kShuttingDown, "was left"};
     if (poll(&watched, 1, kLookAtStopEveryMs) > 0) return {};
   }
   return Unreachable("did not answer in time");

@@ -1,11 +1,11 @@
 // SourceSocket: a blocking connection to one broker, with or without TLS. Every wait ends after the
-// options' time-out of silence, and soon after `stop` is set. One thread at a time; the process
-// ignores SIGPIPE.
+// options' time-out of silence, and soon after `is_stopped` holds. One thread at a time; the
+// process ignores SIGPIPE.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "client/mirror/source/options.h"
@@ -14,11 +14,13 @@ struct ssl_st;
 
 namespace jangada::client::mirror {
 
+using StopCheck = std::function<bool()>;
+
 class SourceSocket {
  public:
   /// Both outlive the socket.
-  SourceSocket(const SourceOptions& options, const std::atomic<bool>& stop)
-      : options_(options), stop_(stop) {}
+  SourceSocket(const SourceOptions& options, const StopCheck& is_stopped)
+      : options_(options), is_stopped_(is_stopped) {}
   ~SourceSocket();
   SourceSocket(const SourceSocket&) = delete;
   SourceSocket& operator=(const SourceSocket&) = delete;
@@ -38,7 +40,7 @@ class SourceSocket {
   Status AwaitRetry(int result, int16_t events, int64_t grace_ms = 0) const;
 
   const SourceOptions& options_;
-  const std::atomic<bool>& stop_;
+  const StopCheck& is_stopped_;
   int fd_ = -1;
   ssl_st* tls_ = nullptr;
 };
