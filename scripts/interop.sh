@@ -22,8 +22,8 @@
 #
 # The feature `mirror` copies a Kafka 4.4 with TLS, SCRAM and changed defaults, which mvn fetches, into a closed cluster,
 # while the mirror and nodes of both clusters are killed. After the cut-over, groups of Java, librdkafka and franz-go and
-# a Streams application must go on exactly. Then every client reads a mirror whose partitions end with gaps. It is left
-# out when a CLIENT is named.
+# a Streams application must go on exactly. Three more brokers are mirrored while one of them is cut off from the others.
+# Then every client reads a mirror whose partitions end with gaps. It is left out when a CLIENT is named.
 #
 # The feature `typescript` builds docs/examples/typescript with npm and protoc, and runs it through a kill and a pause.
 # It is left out when a CLIENT is named.

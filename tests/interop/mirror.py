@@ -1,4 +1,5 @@
-"""The feature `mirror`: installs Kafka and the clients, and starts move_from_kafka.py and mirrored_ends.py."""
+"""The feature `mirror`: installs Kafka and the clients, and starts move_from_kafka.py, cut_off_kafka.py and
+mirrored_ends.py."""
 
 import json
 import pathlib
@@ -35,4 +36,5 @@ def play(folder: pathlib.Path) -> tuple[dict[str, dict[str, object]], dict[str, 
         return {}, {FEATURE: str(error)}
     programs = json.dumps({client.name: list(map(str, client.words)) for client in clients})
     return {FEATURE: {"results": {"move": run_part("move_from_kafka", jars, programs),
+                                  "cut-off": run_part("cut_off_kafka", jars),
                                   "ends": run_part("mirrored_ends", programs)}}}, {}

@@ -6,6 +6,7 @@ import math
 import re
 
 LONG_AGO = -math.inf
+COMPACTED = "balances"  # a topic; the key of a record is the first byte of its value
 SECONDS = {"h": 3600, "m": 60, "s": 1}
 # An age is counted from the arrival of the mirror's report, so it lacks the time that the report was under way.
 TRANSIT_SECONDS = 3
@@ -24,6 +25,11 @@ class Contents:
 class Partition:
     end: int = 0
     records: dict = dataclasses.field(default_factory=dict)  # {offset: (value, acknowledged)}, without trimmed ones
+
+    def forget_overwritten(self):
+        """In a compacted topic only the last value of each key must stay."""
+        last = {value[:1]: offset for offset, (value, _) in sorted(self.records.items())}
+        self.records = {offset: self.records[offset] for offset in last.values()}
 
 
 @dataclasses.dataclass
@@ -63,6 +69,9 @@ class Ledger:
         self.partitions = {where: Partition(contents.ends[where],
                                             {offset: (value, LONG_AGO) for offset, value in records.items()})
                            for where, records in contents.records.items()}
+        for (topic, _), partition in self.partitions.items():
+            if topic == COMPACTED:
+                partition.forget_overwritten()
         self.commits = {key: [Commit(offset)] for key, offset in contents.offsets.items()}
 
     def topics(self):

@@ -29,6 +29,7 @@ class Mirror:
         self.options = options
         self.client_options = target.client_options
         self.log_file = target.folder / f"mirror-{id(self)}.log"
+        self.log_file.touch()
         self.process: subprocess.Popen[bytes] | None = None
 
     def __enter__(self) -> Self:
