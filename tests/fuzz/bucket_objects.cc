@@ -2,7 +2,6 @@
 // tails. The target adds the checksums itself, so that fuzzed bytes get past them. The states
 // within a tail are in partition_commands.cc, and the contents of an image in
 // controller_records.cc.
-#include <google/protobuf/stubs/logging.h>
 
 #include <string>
 #include <utility>
@@ -10,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/compat/protobuf_log.h"
 #include "base/crc32c.h"
 #include "base/random.h"
 #include "server/backup/commits/commit_ledger.h"
@@ -164,7 +164,7 @@ std::string SomeTail() {
 }  // namespace
 
 void Run(std::string_view bytes) {
-  const google::protobuf::LogSilencer quiet;
+  compat::SilenceProtobuf();
   Input input(bytes);
   const uint8_t kind = input.Byte() % kKinds;
   if (kind == kFooter) return CheckFooter(input);

@@ -1,9 +1,9 @@
 // What controllers write and ask: the records of group 0 and what they make of the cluster's
 // metadata, the metadata in checkpoints and in a backup's images, and the requests of other nodes
 // with their answers; what nodes ask each other before there is a cluster, and about partitions.
-#include <google/protobuf/stubs/logging.h>
 
 #include "base/check.h"
+#include "base/compat/protobuf_log.h"
 #include "base/random.h"
 #include "server/broker/partition_calls.h"
 #include "server/controller/apply_record.h"
@@ -22,7 +22,7 @@ namespace request = server::request;
 
 /// protobuf writes a line about every text that is not UTF-8.
 [[maybe_unused]] const bool kQuiet = [] {
-  google::protobuf::SetLogHandler(nullptr);
+  compat::SilenceProtobuf();
   return true;
 }();
 

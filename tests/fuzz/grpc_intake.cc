@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/compat/protobuf_log.h"
 #include "jangada/v1/admin.pb.h"
 #include "jangada/v1/group.pb.h"
 #include "jangada/v1/log.pb.h"
@@ -141,7 +142,7 @@ std::array<std::string, kKinds> SampleRequests() {
 }  // namespace
 
 void Run(std::string_view bytes) {
-  const google::protobuf::LogSilencer silencer;  // of each text that is not UTF-8
+  compat::SilenceProtobuf();  // of each text that is not UTF-8
   Input input(bytes);
   const uint8_t choice = input.Byte();
   const size_t slice_bytes = input.Byte();

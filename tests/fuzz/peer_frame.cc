@@ -1,8 +1,8 @@
 // What another node says: frames with Raft messages, statuses and pulses, questions and answers.
 // What the checks behind the decoder let through is what the core and the log get to see.
-#include <google/protobuf/stubs/logging.h>
 
 #include "base/check.h"
+#include "base/compat/protobuf_log.h"
 #include "base/executor.h"
 #include "server/peer/append_frame.h"
 #include "server/peer/wire.h"
@@ -23,7 +23,7 @@ constexpr NodeId kSelf{1};
 
 /// protobuf writes a line about every text that is not UTF-8.
 [[maybe_unused]] const bool kQuiet = [] {
-  google::protobuf::SetLogHandler(nullptr);
+  compat::SilenceProtobuf();
   return true;
 }();
 
