@@ -29,7 +29,7 @@ def widened(message: Any, name: bytes, count: int, depth: int = 0) -> Iterator[t
     """The message with each of its lists, and those of its parts, very long."""
     names = element(message, name, 0)
     for one in message.fields:
-        is_list = one.label == FieldDescriptor.LABEL_REPEATED
+        is_list = one.is_repeated if hasattr(one, "is_repeated") else one.label == FieldDescriptor.LABEL_REPEATED
         if is_list and one.type == FieldDescriptor.TYPE_STRING:
             yield f"equal {one.name}", names + field(one.number, name) * count
             yield f"different {one.name}", names + b"".join(

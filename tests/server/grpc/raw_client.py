@@ -26,16 +26,17 @@ def _read_methods() -> dict[str, Any]:
 
 
 _POOL = descriptor_pool.DescriptorPool()
-_FACTORY = message_factory.MessageFactory(_POOL)
+# Protobuf 22 has replaced the method by the function.
+_class_of = getattr(message_factory, "GetMessageClass", None) or message_factory.MessageFactory(_POOL).GetPrototype
 METHODS = _read_methods()  # of the client port: {"Log/Fetch": descriptor}
 
 
 def decode_request(name: str, wire: bytes) -> Any:
-    return _FACTORY.GetPrototype(METHODS[name].input_type).FromString(wire)
+    return _class_of(METHODS[name].input_type).FromString(wire)
 
 
 def encode_response(name: str, **response: Any) -> bytes:
-    message = json_format.ParseDict(response, _FACTORY.GetPrototype(METHODS[name].output_type)())
+    message = json_format.ParseDict(response, _class_of(METHODS[name].output_type)())
     return bytes(message.SerializeToString())
 
 
@@ -47,7 +48,7 @@ class Stream:
             iter(self.requests.get, None), timeout=seconds, metadata=list(metadata.items()))
 
     def send(self, **request: Any) -> "Stream":
-        message = json_format.ParseDict(request, _FACTORY.GetPrototype(self.method.input_type)())
+        message = json_format.ParseDict(request, _class_of(self.method.input_type)())
         self.requests.put(message.SerializeToString())
         return self
 
@@ -56,7 +57,7 @@ class Stream:
         return self
 
     def __iter__(self) -> Iterator[Any]:
-        return map(_FACTORY.GetPrototype(self.method.output_type).FromString, self.responses)
+        return map(_class_of(self.method.output_type).FromString, self.responses)
 
     def receive(self) -> Any:
         return next(iter(self))
@@ -71,7 +72,7 @@ class Stream:
 
     def detail(self) -> Any:
         """The ErrorDetail with which it has ended."""
-        status, detail = (_FACTORY.GetPrototype(_POOL.FindMessageTypeByName(f"jangada.v1.{name}"))
+        status, detail = (_class_of(_POOL.FindMessageTypeByName(f"jangada.v1.{name}"))
                           for name in ("RpcStatus", "ErrorDetail"))
         trailer = dict(self.responses.trailing_metadata())["grpc-status-details-bin"]
         return detail.FromString(status.FromString(trailer).details[0].value)
