@@ -168,8 +168,11 @@ void GroupStreamCall::ReadRequest() {
     const std::lock_guard lock(mutex_);
     commits_.push_back(*std::move(share));
   }
+  // Nothing is read after a leave, so the member ends the call. The end of the client's requests
+  // would cancel the leave on its way to the coordinator.
+  const bool leaves = read_.has_leave();
   to->Take(std::move(read_));
-  Taken();
+  if (!leaves) Taken();
 }
 
 /// Each message needs the rights of the subscription again, so a heartbeat notices their loss.
