@@ -37,7 +37,9 @@ class OneNodeTest(TrashCase):
         records, listed = self.records("orders"), self.json("topic", "list")["topics"]
         self.do("group", "reset-offsets", "billing", "orders", "--to", "end")
         reader = self.enterContext(subprocess.Popen(
-            self.kcat("-C", "-t", "orders", "-o", "200", "-X", "fetch.wait.max.ms=50000"), stderr=subprocess.DEVNULL))
+            self.kcat("-C", "-t", "orders", "-o", "200", "-X", "fetch.wait.max.ms=50000",
+                      "-X", "topic.metadata.propagation.max.ms=1"),  # so long a newer librdkafka doubts that it is gone
+            stderr=subprocess.DEVNULL))
         self.addCleanup(reader.kill)
         self.eventually(lambda: self.cluster.metric("jangada_waiting_fetches") > 0, "a fetch that waits")
         self.do("topic", "delete", "orders")
