@@ -77,8 +77,15 @@ def test_it(cluster):
 
     def test_a_cluster_that_cannot_start_says_why(self) -> None:
         tests = IMPORTS + "cluster = cluster_fixture('--set', 'num.partitions=3')\ndef test_it(cluster): pass\n"
-        self.assertIn("here the option is kafka.default_partitions", self.pytest(tests)[1])
+        self.assertRegex(self.pytest(tests)[1], r"\njangada: .*here the option is kafka.default_partitions\n")
         self.assertIn("no `jangada` on the PATH", self.pytest(tests, PATH=str(self.folder))[1])
+
+    def test_a_jangada_that_does_not_describe_its_cluster_is_named_as_too_old(self) -> None:
+        old = self.folder / "jangada"  # as 0.5.0, it leaves stdout to the command and sets no JANGADA_DEV
+        old.write_text('#!/bin/sh\nwhile [ "$1" != -- ]; do shift; done\nshift\nexec "$@"\n')
+        old.chmod(0o755)
+        tests = IMPORTS + "cluster = cluster_fixture()\ndef test_it(cluster): pass\n"
+        self.assertIn(f"{old} is too old", self.pytest(tests, PATH=f"{self.folder}:{os.environ['PATH']}")[1])
 
     def test_the_cluster_ends_when_the_tests_are_killed(self) -> None:
         code, printed = self.pytest(IMPORTS + """

@@ -95,22 +95,27 @@ def _run(options: tuple[str, ...], has_failed: Callable[[], bool]) -> Iterator[d
     if program is None:
         pytest.fail("there is no `jangada` on the PATH of these tests; install the server's package, or add its "
                     "directory to PATH", pytrace=False)
-    words = [program, "dev", "-o", "json", *options, "--", sys.executable, "-I", "-S", "-c", _HOLDER]
+    words = [program, "dev", *options, "--", sys.executable, "-I", "-S", "-c", _HOLDER]
     # In a session of its own, so that after Ctrl-C other fixtures can still use the cluster to clean up.
     with (tempfile.TemporaryFile() as errors,
           subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors,
                            start_new_session=True) as process):
         assert process.stdout
-        if not (process.stdout.readline() and (variables := process.stdout.readline())):
+        if not (printed := process.stdout.readline()):
             process.wait()
             pytest.fail(f"the cluster did not start:\n{_text_of(errors)}", pytrace=False)
-        for line in _text_of(errors).splitlines():
+        variables = json.loads(printed)
+        if "JANGADA_DEV" not in variables:
+            pytest.fail(f"{program} is too old for this fixture; upgrade it to this package's version", pytrace=False)
+        said_at_start = _text_of(errors)
+        for line in said_at_start.splitlines():
             if line.startswith("jangada dev: warning: "):
                 warnings.warn(line, stacklevel=1)
-        yield json.loads(variables)
+        yield variables
         has_ended = process.poll() is not None
         process.communicate(b"1\n" if has_failed() else b"0\n")
+        said_since = _text_of(errors).removeprefix(said_at_start).strip()
         if has_ended:
-            pytest.fail(f"the cluster has ended before its tests:\n{_text_of(errors)}", pytrace=False)
+            pytest.fail(f"the cluster has ended before its tests:\n{said_since}", pytrace=False)
         if process.returncode != 0:  # it names the faults, and where the logs are kept
-            warnings.warn(_text_of(errors), stacklevel=1)
+            warnings.warn(said_since, stacklevel=1)
