@@ -3,6 +3,7 @@
 import json
 import os
 import socket
+import ssl
 import subprocess
 import tempfile
 import unittest
@@ -65,6 +66,12 @@ class OptionsTest(unittest.TestCase):
                           "--set kafka.listen is ignored; use --kafka-port",
                           "JANGADA_SET_SHARDS is ignored; use --set"])
 
+    def test_an_advertised_address_without_a_fixed_port_is_named(self) -> None:
+        port = str(PORTS["kafka"] + free_offset(1) + 1)
+        words = ["--set", f"kafka.advertised=localhost:{port}", "--", "true"]
+        self.assertRegex(dev(*words)[1], "warning: kafka.advertised .*; add --kafka-port")
+        self.assertNotIn("warning", dev("--kafka-port", port, *words)[1])
+
     def test_a_full_disk_is_named_before_the_command_starts(self) -> None:
         printed = dev("--set", "storage.min_free_bytes=1000TiB", "--", "echo", "it ran")[1]
         self.assertRegex(printed, r"(?s)warning: the disk of \S+ has only \S+ \w+ free, .*it ran")
@@ -98,6 +105,16 @@ class UsersTest(unittest.TestCase):
                     self.assertIn(b"CN=admin", subprocess.check_output(["sh", "-c", script, BIN / "jangada"]))
                 finally:
                     run.terminate()
+
+    def test_the_certificate_names_the_hosts_that_kafka_clients_are_sent_to(self) -> None:
+        port = PORTS["kafka"] + free_offset(3) + 1
+        listeners = f"A=SSL://127.0.0.2:{port + 1},B=SSL://127.0.0.1:{port + 2}/[::2]:{port + 2}"
+        with DevRun("--kafka-port", str(port), "--set", f"kafka.advertised=broker.test:{port}",
+                    "--set", f"kafka.listeners={listeners}", "--set", "tls.mode=required") as run:
+            context = ssl.create_default_context(cafile=f"{run.addresses()['tls_dir']}/ca.crt")
+            for host in ("broker.test", "127.0.0.2", "::2", "localhost"):
+                with socket.create_connection(("127.0.0.1", port), PATIENCE) as connection:
+                    context.wrap_socket(connection, server_hostname=host).close()
 
     def test_with_tls_for_kafka_alone_the_command_gets_no_certificate(self) -> None:
         with DevRun("--set", "tls.mode=off", "--set", "kafka.protocol=SSL") as run:

@@ -36,13 +36,13 @@ std::string LastLineOf(const std::string& path) {
 }
 
 /// The nodes share one certificate, since they share their host.
-Status MakeCertificates(const std::string& path) {
+Status MakeCertificates(const std::string& path, std::vector<std::string> hosts) {
+  hosts.insert(hosts.end(), {"localhost", "127.0.0.1", "::1"});
   const cert::Folder folder(path);
   TRY_ASSIGN(const cert::Identity authority, cert::MakeAuthority());
   TRY(folder.AddAuthority(authority));
-  const cert::Holder holders[] = {
-      {.name = cert::kAdminName, .unit = cert::kAdminUnit},
-      {.name = kNodeHolder, .unit = cert::kNodeUnit, .hosts = {"localhost", "127.0.0.1", "::1"}}};
+  const cert::Holder holders[] = {{.name = cert::kAdminName, .unit = cert::kAdminUnit},
+                                  {.name = kNodeHolder, .unit = cert::kNodeUnit, .hosts = hosts}};
   for (const cert::Holder& holder : holders) {
     TRY_ASSIGN(const cert::Identity identity, cert::Issue(authority, holder, cert::kAuthorityDays));
     TRY(folder.Add(holder.name, identity));
@@ -110,7 +110,7 @@ Status Cluster::ReservePorts(const Layout& layout, Network& network) {
 Status Cluster::CheckSettings() {
   Result<std::string> printed = PrintConfig();
   if (!printed.ok() && printed.error().message.find(kNeedsCertificates) != std::string::npos) {
-    TRY(MakeCertificates(certificates_));
+    TRY(MakeCertificates(certificates_, settings_.KafkaHosts()));
     has_certificates_ = true;
     printed = PrintConfig();
   }

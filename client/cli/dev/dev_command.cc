@@ -57,6 +57,9 @@ Result<dev::NodeSettings> ReadSettings(const DevOptions& options) {
   dev::NodeSettings settings(given);
   for (const std::string& warning : settings.warnings()) Warn(warning);
   for (const std::string& name : dev::IgnoredVariables()) Warn(name + " is ignored; use --set");
+  if (given.contains("kafka.advertised") && options.layout.kafka_port == 0) {
+    Warn("kafka.advertised sends clients to a port at which no node listens; add --kafka-port");
+  }
   return settings;
 }
 

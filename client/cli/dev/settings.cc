@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/host_port.h"
 #include "client/cli/cert/authority.h"
 #include "client/cli/parser/values.h"
 
@@ -43,11 +44,17 @@ constexpr OwnOption kOwnOptions[] = {
     {"tls.node_subjects", kMakesCertificates},
 };
 
+constexpr char kAroundAddresses[] = ",;/ \n";
+
+bool HasKafkaAddresses(std::string_view key) {
+  return key == "kafka.advertised" || key == "kafka.listeners";
+}
+
 /// Adds `by` to the port of each address in a list of addresses or listeners.
 std::string WithPortsRaised(std::string_view text, int32_t by) {
   std::string raised;
   while (!text.empty()) {
-    const size_t end = std::min(text.find_first_of(",;/ \n"), text.size());
+    const size_t end = std::min(text.find_first_of(kAroundAddresses), text.size());
     const std::string_view part = text.substr(0, end);
     const size_t colon = part.rfind(':');
     const std::optional<int64_t> port =
@@ -86,7 +93,7 @@ std::vector<std::string> NodeSettings::Of(int32_t node_id) const {
                                        "storage.reserve_space=false",
                                        "topics.default_retention_ms=-1"};
   for (auto [key, value] : taken_) {
-    if (key == "kafka.advertised" || key == "kafka.listeners") {
+    if (HasKafkaAddresses(key)) {
       value = WithPortsRaised(value, node_id - 1);
     } else if (key == "security.super_users") {  // a list replaces the default administrator
       value += std::string(";User:CN=") + cert::kAdminName + ",OU=" + cert::kAdminUnit;
@@ -94,6 +101,19 @@ std::vector<std::string> NodeSettings::Of(int32_t node_id) const {
     settings.push_back(key + "=" + value);
   }
   return settings;
+}
+
+std::vector<std::string> NodeSettings::KafkaHosts() const {
+  std::vector<std::string> hosts;
+  for (const auto& [key, value] : taken_) {
+    if (!HasKafkaAddresses(key)) continue;
+    for (size_t at = 0, end = 0; at < value.size(); at = end + 1) {
+      end = std::min(value.find_first_of(kAroundAddresses, at), value.size());
+      const auto address = ParseHostPort(value.substr(at, end - at));
+      if (address.ok() && cert::IsHost(address->host)) hosts.push_back(address->host);
+    }
+  }
+  return hosts;
 }
 
 }  // namespace jangada::client::dev

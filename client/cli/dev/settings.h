@@ -16,6 +16,8 @@ class NodeSettings {
 
   /// OPTION=VALUE: the defaults of a throwaway node, and then the user's.
   std::vector<std::string> Of(int32_t node_id) const;
+  /// The hosts in the user's addresses for Kafka clients.
+  std::vector<std::string> KafkaHosts() const;
   bool empty() const { return taken_.empty(); }
   /// One sentence for each option that was left out.
   const std::vector<std::string>& warnings() const { return warnings_; }
