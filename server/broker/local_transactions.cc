@@ -109,6 +109,14 @@ void LocalTransactions::Init(InitTransactions request, Callback<Result<ProducerI
 }
 
 void LocalTransactions::Add(AddToTransaction request, Callback<Status> done) {
+  if (request.connection) {
+    OnCoordinator(request.transactional_id, Callback<Status>([](const Status&) {}),
+                  [id = request.transactional_id, producer = request.producer,
+                   connection = *request.connection](auto& coordinator, auto reply) {
+                    coordinator.NoteConnection(id, producer, connection);
+                    reply(Status());
+                  });
+  }
   if (!request.group || OffsetsShardOf(*context_.metadata.Get(), *request.group)) {
     return AddParticipants(request, std::move(done));
   }

@@ -114,7 +114,6 @@ void Coordinator::OnLeaderReady(raft::Term term) {
                                             epoch);
   deferred_markers_ =
       std::make_unique<DeferredMarkers>(options_.replica.group, *options_.host, table_, epoch);
-  end_order_ = EndOrder(context_.executor.NowUs());
   for (const auto& [id, open] : open_since_us_) markers_->OnChanged(id);
   ArmTick();
   FenceIfRestored();
@@ -129,7 +128,7 @@ void Coordinator::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(tick_timer_, 0));
   timing_out_.clear();
   timeout_streaks_ = {};
-  end_order_ = EndOrder();
+  if (markers_ != nullptr) end_order_ = EndOrder(context_.executor.NowUs());
   deferred_markers_.reset();
   if (const std::unique_ptr<MarkerSender> markers = std::move(markers_)) markers->EndWaits(Moved());
 }
@@ -273,6 +272,14 @@ void Coordinator::End(EndTransaction request, Callback<Result<ProducerIdentity>>
     if (!CommitsNothing(request, *kept)) return ProposeEnd(std::move(request), std::move(done));
     done(Error{ErrorCode::kInvalidTransactionState, "no transaction is ongoing: it cannot commit"});
   });
+}
+
+void Coordinator::NoteConnection(const std::string& transactional_id,
+                                 const ProducerIdentity& producer,
+                                 const ClientConnection& connection) {
+  if (!CheckServing(transactional_id).ok()) return;
+  if (HolderOf(table_.Find(transactional_id)) != producer) return;
+  end_order_.OnAdd(transactional_id, connection);
 }
 
 /// The table refuses a request of another identity, which must not count as the producer's.

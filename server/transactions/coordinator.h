@@ -82,6 +82,9 @@ class Coordinator final : public ReplicatedLog {
   // ---- producers and participants: coordinator.cc ----
   void Init(InitTransactions request, Callback<Result<ProducerIdentity>> done);
   void End(EndTransaction request, Callback<Result<ProducerIdentity>> done);
+  /// The producer adds to its transaction over this connection: see EndOrder.
+  void NoteConnection(const std::string& transactional_id, const ProducerIdentity& producer,
+                      const ClientConnection& connection);
   /// One question for all these participants.
   void Answer(const TransactionQuestion& question, std::vector<GroupId> participants,
               Callback<Result<Admission>> done);

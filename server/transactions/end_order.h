@@ -7,6 +7,10 @@
 // already open when the id's last EndTxn came, and did not bring that one. Such a connection is
 // refused, also where a client with a pool still uses it: nothing shows the difference. The order
 // in which connections were opened would not do, for a pool may repeat a request over an older one.
+//
+// A new leader does not know the last EndTxn. But a client sends one only to a node that it takes
+// for its coordinator, so only connections from this node's last term as leader are in doubt. Some
+// clients never repeat an EndTxn (kafkajs), so as few as possible are refused.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +27,8 @@ namespace jangada::server::transactions {
 
 class EndOrder {
  public:
-  /// Until `since_us`, another coordinator may have taken any id's EndTxn.
-  explicit EndOrder(int64_t since_us = 0) : unknown_{.at_us = since_us} {}
+  /// `led_until_us`: when this node last stopped leading the ids' partition; 0: it never led it.
+  explicit EndOrder(int64_t led_until_us = 0) : unknown_{.at_us = led_until_us} {}
 
   [[nodiscard]] bool MayBeLate(std::string_view id, const ClientConnection& connection) const {
     const auto found = last_ends_.find(id);
@@ -35,6 +39,12 @@ class EndOrder {
   /// REQUIRES: it is not late, and is proposed before any other request is judged.
   void OnEnd(const std::string& id, const ClientConnection& connection, int64_t now_us) {
     last_ends_[id] = {.at_us = now_us, .connection = connection};
+  }
+
+  /// A client awaits the answer to an addition before it ends the transaction. So if this leader
+  /// has seen no EndTxn of the id, one that follows on this connection is no late one.
+  void OnAdd(const std::string& id, const ClientConnection& connection) {
+    last_ends_.try_emplace(id, LastEnd{.at_us = unknown_.at_us, .connection = connection});
   }
 
   /// The id has an identity that no producer has used yet, so all earlier requests are fenced.

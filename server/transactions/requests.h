@@ -26,19 +26,20 @@ struct InitTransactions {
   std::string owner = {};
 };
 
-/// Only producers of the older protocol ask for this themselves.
-struct AddToTransaction {
-  std::string transactional_id;
-  ProducerIdentity producer;
-  std::vector<TopicPartition> partitions = {};
-  std::optional<std::string> group = {};  // whose offsets it will commit
-};
-
 /// A Kafka client's connection to this node.
 struct ClientConnection {
   uint64_t number = 0;
   int64_t opened_us = 0;  // by the node's monotonic clock
   friend bool operator==(const ClientConnection&, const ClientConnection&) = default;
+};
+
+/// Only producers of the older protocol ask for this themselves.
+struct AddToTransaction {
+  std::string transactional_id;
+  ProducerIdentity producer;
+  std::vector<TopicPartition> partitions = {};
+  std::optional<std::string> group = {};            // whose offsets it will commit
+  std::optional<ClientConnection> connection = {};  // see EndOrder
 };
 
 struct EndTransaction {

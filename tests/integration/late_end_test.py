@@ -139,6 +139,20 @@ class LateEndTest(ClusterCase):
         self.assertEqual(self.end(self.connect(), commit=False), 0)
         self.assertEqual(self.committed(), ["earlier", "whole"])
 
+    def test_a_producer_that_keeps_a_connection_to_each_node_is_not_refused_when_its_coordinator_moves(self) -> None:
+        """As kafkajs, which does not repeat an EndTxn."""
+        self.cluster.restart(2)  # so it has never been the coordinator
+        self.do("wait", "--caught-up")
+        to_first = self.connect()
+        to_second = self.enterContext(contextlib.closing(Connection(self.cluster.port("kafka", 2))))
+        self.write(to_first, "open during the move")
+        self.move_coordinator(2)
+        self.assertEqual(self.end(to_second), 0)
+        self.move_coordinator(1)
+        self.write(to_first, "begun after the return")
+        self.assertEqual(self.end(to_first), 0)
+        self.assertEqual(self.committed(), ["open during the move", "begun after the return"])
+
     def test_librdkafka_repeats_a_refused_commit_and_its_program_sees_no_error(self) -> None:
         producer = Producer({"bootstrap.servers": self.cluster.addresses("kafka"), "transactional.id": self.name,
                              "log_level": 0})

@@ -6,6 +6,7 @@
 
 #include "server/broker/transaction_broker.h"
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/transaction_codes.h"
 
@@ -29,8 +30,10 @@ AddPartitionsToTxnResponse ResponseOf(const AddPartitionsToTxnRequest& request, 
 
 void HandleAddPartitionsToTxn(Call<AddPartitionsToTxnRequest> call) {
   const AddPartitionsToTxnRequest& asked = call.request;
-  AddToTransaction add{.transactional_id = asked.transactional_id,
-                       .producer = {asked.producer_id, asked.producer_epoch}};
+  AddToTransaction add{
+      .transactional_id = asked.transactional_id,
+      .producer = {asked.producer_id, asked.producer_epoch},
+      .connection = ClientConnection{call.connection().number(), call.connection().opened_us()}};
   for (const TopicIndexes& topic : asked.topics) {
     // Each partition takes a copy of the name, which must not be longer than a topic's can be.
     if (!CheckTopicName(topic.name).ok()) {
