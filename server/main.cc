@@ -296,14 +296,16 @@ int main(int argc, char** argv) {
                  "mark data_dir as restored from a backup, and exit; give all nodes one new name")
       ->type_name("NAME")
       ->excludes("--print-config", "--check-ready", "--check-alive");
-  app.footer([] {
-    return "A variable such as JANGADA_SET_NODE_ID=2 sets an option too, and\n"
-           "JANGADA_SET_NODE_ID_FILE names a file with its value. Both win over --config.\n\n"
-           "Options of the configuration:\n" +
-           jangada::server::ConfigHelp();
-  });
   try {
     app.parse(argc, argv);
+  } catch (const CLI::CallForHelp&) {
+    // Not as the footer of CLI11, whose newer versions remove the indentation.
+    std::cout << app.help()
+              << "\nA variable such as JANGADA_SET_NODE_ID=2 sets an option too, and\n"
+                 "JANGADA_SET_NODE_ID_FILE names a file with its value. Both win over --config.\n\n"
+                 "Options of the configuration:\n"
+              << jangada::server::ConfigHelp();
+    return 0;
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }

@@ -32,7 +32,8 @@ Each library's copyright notices and licence are in doc/PACKAGE/copyright of the
 PACKAGE SOURCE=VERSION
 {packages}"""
 CONDA_NOTICES = """
-The other libraries are as conda-forge builds them. Their licences are in doc/conda-forge/PACKAGE of the folder share.
+The other libraries are as conda-forge builds them. Their licences are in doc/conda-forge/PACKAGE of the folder share,
+and those of the GNU project in common-licenses.
 Each package's recipe, which conda-forge publishes, names its source code.
 
 PACKAGE VERSION BUILD (LICENCE)

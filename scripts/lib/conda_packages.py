@@ -17,10 +17,11 @@ class Package(NamedTuple):
     download: pathlib.Path  # where conda has unpacked it; only there are its licence files
 
     def licence_files(self) -> dict[str, bytes]:
-        folder = self.download / "info" / "licenses"
         if not self.download.is_dir():
             raise SystemExit(f"conda's cache no longer holds the licence of {self.name}; delete build/conda and repeat")
-        files = {str(file.relative_to(folder)): file.read_bytes() for file in folder.rglob("*") if file.is_file()}
+        files = {str(file.relative_to(folder)): file.read_bytes()
+                 for folder in (self.download / "info" / "licenses", self.download / "share" / "licenses")
+                 for file in folder.rglob("*") if file.is_file()}
         return dict(sorted(files.items()))
 
     def record(self) -> bytes:

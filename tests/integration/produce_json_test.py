@@ -49,7 +49,8 @@ class ProduceJsonTest(ClusterCase):
         subprocess.run(self.kcat("-P", "-t", "kafka", "-p", "1", "-K:", "-Z", "-z", "gzip", "-H", "a=1", "-H", "b"),
                        input=b"k:\n:\xff\x00\n", timeout=PATIENCE, check=True)
         self.copy("kafka", "kafka-copy")
-        source, copy = (self.run_kcat("-C", "-q", "-t", topic, "-p", "1", "-c", "2", "-f", "%T %K %S %h\n")
+        source, copy = (self.run_kcat("-C", "-q", "-t", topic, "-p", "1", "-c", "2", "-f", "%T %K %S %h\n",
+                                      "-X", "log_level=3")  # newer versions warn of kcat's own settings
                         for topic in ("kafka", "kafka-copy"))
         self.assertRegex(source, r"^\d+ 1 -1 a=1,b=NULL\n\d+ -1 2 ")
         self.assertEqual(copy, source)
