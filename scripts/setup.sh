@@ -77,7 +77,7 @@ for argument in "$@"; do
     --format) packages+=("${formatter[@]}") ;;
     --lint) packages+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;
     --fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
-    --package) packages+=(ca-certificates file git) ;;
+    --package) packages+=(ca-certificates file g++ git) ;;
     --package-test) packages+=(debootstrap skopeo systemd-container umoci) ;;
     --arm64) packages+=(g++-aarch64-linux-gnu qemu-user) ;;
     --check) check_only=true ;;

@@ -51,10 +51,10 @@ class AuthoritiesTest(unittest.TestCase):
         authorities.write_text(source.ca_file.read_text() + bucket.ca_file.read_text())
 
         self.enterContext(source)
+        source.run("produce", "orders", "--create", "--value", "one")
         wait_until(lambda: provider.requests, 120, "a request to the identity provider")
         wait_until(bucket.objects, 120, "an object in the bucket")
 
-        source.run("produce", "orders", "--create", "--value", "one")
         settings = source.admin.librdkafka() | {"bootstrap.servers": source.addresses("kafka")}
         del settings["ssl.ca.location"]
         properties = self.folder / "source.properties"
