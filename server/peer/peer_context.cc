@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/compat/grpc_ping.h"
 #include "server/cluster/feature_level.h"
 #include "server/peer/outbox.h"
 #include "server/peer/unsent_limit.h"
@@ -59,6 +60,7 @@ std::vector<std::pair<const char*, int>> CommonChannelArguments() {
       {GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, kMaxFrame},
       {GRPC_ARG_MAX_SEND_MESSAGE_LENGTH, kMaxFrame},
       {GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPatientKeepaliveTimeoutMs},
+      {compat::kGrpcPingTimeoutMs, kPatientKeepaliveTimeoutMs},
       {GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1},
       {GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0},  // no limit
       {GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kLeastPingIntervalMs},
@@ -76,6 +78,7 @@ grpc::ChannelArguments DialerArguments(ConnectionClass kind) {
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   if (kind == ConnectionClass::kControl) {
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+    arguments.SetInt(compat::kGrpcPingTimeoutMs, kKeepaliveTimeoutMs);
   }
   if (kind == ConnectionClass::kBulk) LimitUnsentBytes(&arguments);
   // Channels with equal arguments would share one connection, and a vote would queue behind

@@ -1,5 +1,6 @@
 #include "server/grpc/forwarding/peers.h"
 
+#include "base/compat/grpc_ping.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 
@@ -19,6 +20,7 @@ grpc::ChannelArguments ChannelSettings(size_t max_message_bytes) {
   settings.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMs);
   settings.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
   settings.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+  settings.SetInt(compat::kGrpcPingTimeoutMs, kKeepaliveTimeoutMs);
   settings.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // A proxy of the environment is meant for the web, not for the nodes of a cluster.
   settings.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
