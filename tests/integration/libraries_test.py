@@ -20,13 +20,15 @@ class StartTest(ClusterCase):
     def test_the_first_line_names_the_versions_and_a_node_on_loopback_does_not_warn(self) -> None:
         self.cluster = self.enterContext(new_cluster(1))
         log = self.cluster.members[1].log.read_text()
-        self.assertRegex(log.splitlines()[0], r" info starting version=\S+ commit=\S+ grpc=1\.\d+\.\d+ rocksdb=\d+\.\d+")
+        self.assertRegex(log.splitlines()[0],
+                         r" info starting version=\S+ commit=\S+ grpc=1\.\d+\.\d+ rocksdb=\d+\.\d+")
         self.assertNotIn("without a login", log)
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root, for a network namespace")
     @needs_programs("ip")
     def test_only_grpc_1_51_warns_of_a_port_beyond_loopback_and_only_once(self) -> None:
-        self.cluster = new_cluster(1, "allow_anonymous=true", "grpc.listen=0.0.0.0:7092", "grpc.advertised=127.0.0.1:7092")
+        self.cluster = new_cluster(1, "allow_anonymous=true", "grpc.listen=0.0.0.0:7092",
+                                   "grpc.advertised=127.0.0.1:7092")
         self.addCleanup(self.cluster.__exit__)
         self.cluster.start(wait=False, within=["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh"])
         self.await_log("node is ready")

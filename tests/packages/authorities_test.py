@@ -46,7 +46,7 @@ class AuthoritiesTest(unittest.TestCase):
         provider = self.enterContext(IdentityProvider(self.folder, source.tls_dir(1)))
         bucket = self.enterContext(StandIn(tls=True))
         assert bucket.ca_file
-        source.settings = [*provider.settings(), *(one for one in bucket.for_nodes().settings if ".ca_file=" not in one)]
+        source.settings = provider.settings() + [one for one in bucket.for_nodes().settings if ".ca_file=" not in one]
         authorities.parent.mkdir(parents=True, exist_ok=True)
         authorities.write_text(source.ca_file.read_text() + bucket.ca_file.read_text())
 
@@ -60,10 +60,12 @@ class AuthoritiesTest(unittest.TestCase):
         properties = self.folder / "source.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         with Cluster(nodes=1) as target:
-            plan = [*target.command(programs=programs), "mirror", "plan", "--source", str(properties), "--topics", "orders"]
+            plan = [*target.command(programs=programs), "mirror", "plan", "--source", str(properties),
+                    "--topics", "orders"]
             self.assertIn("orders", run(*plan))
             authorities.write_text(bucket.ca_file.read_text())
-            refused = subprocess.run([*plan, "--timeout", "2s"], capture_output=True, text=True, timeout=120, check=False)
+            refused = subprocess.run([*plan, "--timeout", "2s"], capture_output=True, text=True, timeout=120,
+                                     check=False)
             self.assertNotEqual(refused.returncode, 0)
             self.assertIn("certificate", refused.stdout + refused.stderr)
 

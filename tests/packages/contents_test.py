@@ -44,7 +44,8 @@ class ContentsTest(unittest.TestCase):
 
     def check_that_no_file_names_the_environment(self, folder: pathlib.Path) -> None:
         environment = bytes(ROOT / "build" / "conda")
-        self.assertEqual([file for file in folder.rglob("*") if file.is_file() and environment in file.read_bytes()], [])
+        naming = [file for file in folder.rglob("*") if file.is_file() and environment in file.read_bytes()]
+        self.assertEqual(naming, [])
 
     def test_the_tarball_runs_from_any_folder_and_through_a_link_with_its_own_libraries(self) -> None:
         run(sys.executable, ROOT / "scripts" / "lib" / "tarball.py", BIN, self.folder)

@@ -8,8 +8,8 @@ from typing import Any
 from selenium.webdriver.common.keys import Keys
 
 from tests.fixture.closed_cluster import ClosedCluster, Identity
-from tests.fixture.local_cluster import wait_until
 from tests.fixture.features import needs_avro
+from tests.fixture.local_cluster import wait_until
 from tests.server.console import registry_records as registry
 from tests.server.console.browser import Browser
 from tests.server.console.console_client import Client, encoded
