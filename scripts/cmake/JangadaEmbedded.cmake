@@ -9,6 +9,20 @@ if(NOT DEFINED CMAKE_POSITION_INDEPENDENT_CODE)
   set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 endif()
 
+# An optimised Abseil, such as conda-forge's, may lack a function that its Mutex calls only without NDEBUG. A project's debug
+# build would not link then. The definition holds only in this directory and below, and no public header includes Abseil.
+if(TARGET absl::synchronization)
+  get_target_property(abseil_is_prebuilt absl::synchronization IMPORTED)
+  if(abseil_is_prebuilt)
+    try_compile(JANGADA_ABSEIL_LINKS_WITHOUT_NDEBUG
+      SOURCE_FROM_CONTENT mutex.cc "#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }\n"
+      LINK_LIBRARIES absl::synchronization NO_CACHE)
+    if(NOT JANGADA_ABSEIL_LINKS_WITHOUT_NDEBUG)
+      add_compile_definitions(NDEBUG)
+    endif()
+  endif()
+endif()
+
 add_library(jangada_options INTERFACE)
 target_include_directories(jangada_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(jangada_options INTERFACE -w)  # that project's warnings are for its own code
