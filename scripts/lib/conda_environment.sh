@@ -23,8 +23,10 @@ tool="$(conda_program)" ||
 say "installing the compiler and the libraries from conda-forge into build/conda (2 GB), with ${tool##*/}"
 rm -rf "$CONDA_FOLDER"
 mkdir -p "$ROOT/build"
-if ! output="$(CONDA_ALWAYS_YES=true MAMBA_ALWAYS_YES=true \
-  "$tool" env create --prefix "$CONDA_FOLDER" --file "$ROOT/environment.yml" 2>&1 </dev/null)"; then
+# Not `env create --file`: conda 26.7 takes the file's nodefaults for a channel, and fails where no such channel answers.
+mapfile -t pins < <(sed -n '/^dependencies:/,$s/^  - //p' "$ROOT/environment.yml")
+if ! output="$("$tool" create --yes --prefix "$CONDA_FOLDER" --override-channels --channel conda-forge "${pins[@]}" \
+  2>&1 </dev/null)"; then
   tail -n 40 <<<"$output" >&2
   die "${tool##*/} could not make the environment of environment.yml, see above."
 fi
