@@ -21,7 +21,8 @@
 #
 # On Debian 12 and 13 it installs Debian's packages, with root or sudo. On any other Linux, and without root, it makes the
 # environment of environment.yml in build/conda, with micromamba, mamba or conda. JANGADA_LIBRARIES=conda or debian
-# chooses instead; once the programs were built with conda's libraries, that choice stays.
+# chooses instead; once the programs were built with conda's libraries, that choice stays. With them, the tools of the
+# options above are installed only for root on Debian.
 # Exit: 0 everything is installed, 1 something could not be, 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
@@ -60,26 +61,27 @@ if [[ " $* " != *" --programs "* ]]; then
   )
 fi
 formatter=(clang-format-19)  # each version lays out some code in its own way
+tools=()  # those that the options ask for; conda's environment has none of them
 check_only=false
 list_only=false
 choose_only=false
 for argument in "$@"; do
   case "$argument" in
     --programs) ;;
-    --docs) packages+=(ca-certificates); command -v go >/dev/null || packages+=(golang-go) ;;
-    --browser) packages+=('chromium-headless-shell|chromium-browser' 'chromium-driver|chromium-chromedriver'
+    --docs) tools+=(ca-certificates); command -v go >/dev/null || tools+=(golang-go) ;;
+    --browser) tools+=('chromium-headless-shell|chromium-browser' 'chromium-driver|chromium-chromedriver'
       python3-selenium python3-pytest python3-pytest-subtests python3-grpcio python3-protobuf fonts-dejavu-core) ;;
     --kafka)
-      packages+=(ca-certificates)
-      command -v java >/dev/null || packages+=(default-jre-headless)
-      command -v mvn >/dev/null || packages+=(maven)
+      tools+=(ca-certificates)
+      command -v java >/dev/null || tools+=(default-jre-headless)
+      command -v mvn >/dev/null || tools+=(maven)
       ;;
-    --format) packages+=("${formatter[@]}") ;;
-    --lint) packages+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;
-    --fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
-    --package) packages+=(ca-certificates file g++ git) ;;
-    --package-test) packages+=(debootstrap skopeo systemd-container umoci) ;;
-    --arm64) packages+=(g++-aarch64-linux-gnu qemu-user) ;;
+    --format) tools+=("${formatter[@]}") ;;
+    --lint) tools+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;
+    --fuzz) tools+=(clang-19 libclang-rt-19-dev) ;;
+    --package) tools+=(ca-certificates file g++ git) ;;
+    --package-test) tools+=(debootstrap skopeo systemd-container umoci) ;;
+    --arm64) tools+=(g++-aarch64-linux-gnu qemu-user) ;;
     --check) check_only=true ;;
     --list) list_only=true ;;
     --choose) choose_only=true ;;
@@ -89,8 +91,9 @@ for argument in "$@"; do
 done
 
 [[ "${JANGADA_LIBRARIES:-debian}" =~ ^(debian|conda)$ ]] || usage_error "JANGADA_LIBRARIES must be debian or conda."
-beside_conda=("${packages[@]}")
-packages=("${in_conda[@]}" "${packages[@]}")
+beside_conda=("${packages[@]}" "${tools[@]}")
+without_tools=("${in_conda[@]}" "${packages[@]}")
+packages=("${without_tools[@]}" "${tools[@]}")
 release="$(. /etc/os-release 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}")" || true
 is_tested_release() { [[ "$release" == "debian 12" || "$release" == "debian 13" ]]; }
 has_apt() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
@@ -130,6 +133,7 @@ fi
 
 # Debian's packages, if they are installed or can be. Another system with apt may have too old ones.
 can_take_debian() {
+  local packages=("${without_tools[@]}")
   has_apt || return 1
   find_missing
   ((${#missing[@]})) || return 0
@@ -138,7 +142,7 @@ can_take_debian() {
 }
 
 libraries="$(current_libraries)"
-[[ -n "${JANGADA_LIBRARIES:-}" || "$libraries" == conda ]] || $check_only || can_take_debian || libraries=conda
+[[ -n "${JANGADA_LIBRARIES:-}" || "$libraries" == conda ]] || { $check_only && has_apt; } || can_take_debian || libraries=conda
 if $choose_only; then
   echo "$libraries"
   exit 0
@@ -152,7 +156,8 @@ if [[ "$libraries" == conda ]]; then
   packages=("${beside_conda[@]}")
 fi
 
-has_apt || die "this system has no apt; JANGADA_LIBRARIES=conda takes the libraries from conda-forge."
+has_apt || die "this needs Debian's packages, and this system has no apt. Only the release build and its tests" \
+  "can take conda-forge's libraries, with JANGADA_LIBRARIES=conda."
 find_missing
 ((${#missing[@]})) || exit 0
 if $check_only; then

@@ -1,7 +1,10 @@
 """What every script of the house promises: --help, and a sentence about a wrong option before any work is begun."""
 
+import os
 import pathlib
+import shutil
 import subprocess
+import tempfile
 import unittest
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "scripts"
@@ -41,6 +44,19 @@ class ScriptsTest(unittest.TestCase):
         few, every = (set(run("setup.sh", "--list", *words).stdout.split()) for words in (["--programs"], []))
         self.assertIn("librocksdb-dev", few)
         self.assertLessEqual({"zsh", "nftables", "libgtest-dev", "python3-pytest"}, every - few)
+
+    def test_without_root_only_a_package_of_the_build_or_its_tests_chooses_conda(self) -> None:
+        for absent, libraries in (("librocksdb-dev", "conda"), ("qemu-user", "debian")):
+            with self.subTest(absent), tempfile.TemporaryDirectory() as name:
+                folder = pathlib.Path(name)
+                shutil.copytree(SCRIPTS, folder / "scripts")  # away from the choice of this checkout's build
+                installed = f"printf 'installed %s\\n' \"$@\" | grep -v {absent}"
+                for tool, text in (("dpkg-query", installed), ("apt-get", "false"), ("sudo", "false")):
+                    (folder / tool).write_text(f"#!/bin/sh\n{text}\n")
+                    (folder / tool).chmod(0o755)
+                chosen = subprocess.check_output([folder / "scripts" / "setup.sh", "--choose", "--arm64"], text=True,
+                                                 env={"PATH": f"{folder}:{os.environ['PATH']}", "EUID": "1000"})
+                self.assertEqual(chosen.strip(), libraries)
 
     def test_jobs_fit_the_cores_and_the_memory(self):
         for mib, jobs in ((100, 1), (3500, 3), (64000, 16)):
