@@ -12,16 +12,21 @@ namespace {
 struct PendingTask {
   grpc::Alarm alarm;
   Callback<> task;
+  std::shared_ptr<PendingTask> self;  // until the alarm fires
 };
 
 }  // namespace
 
 void RunAfter(int64_t delay_us, Callback<> task) {
-  auto* pending = new PendingTask{{}, std::move(task)};
-  pending->alarm.Set(ToGrpc(AfterNow(delay_us)), [pending](bool) {
+  // The alarm may fire before Set returns, and a current gRPC still writes to it then. So this call
+  // shares it with the callback, and the later of the two destroys it.
+  const auto pending = std::make_shared<PendingTask>();
+  pending->task = std::move(task);
+  pending->self = pending;
+  pending->alarm.Set(ToGrpc(AfterNow(delay_us)), [raw = pending.get()](bool) {
     const TurnClock::GrpcTurn turn;
     // The alarm may go in its own callback: the library holds on to what still runs.
-    const std::unique_ptr<PendingTask> owned(pending);
+    const std::shared_ptr<PendingTask> owned = std::move(raw->self);
     Callback<> due = std::move(owned->task);
     due();
   });
