@@ -121,6 +121,15 @@ Error MetadataError(const HttpReply& reply) {
               "); check that the instance has a role, and " + option};
 }
 
+/// Only the answer with the session's token has a hop limit, and a container is one hop further.
+Error SessionError(const HttpReply& reply) {
+  Error error = MetadataError(reply);
+  if (reply.failure != HttpReply::Failure::kNone) {
+    error.message += "; in a container, set the instance's metadata hop limit (IMDSv2) to 2";
+  }
+  return error;
+}
+
 /// `request` has the session's token, and the URL that lists the roles.
 void FromInstanceRole(HttpRequest request, HttpLoop& loop, CredentialSource::Done done) {
   loop.Send(request, [request, &loop, done = std::move(done)](const HttpReply& roles) mutable {
@@ -141,7 +150,7 @@ void FromInstanceMetadata(const std::string& url, HttpLoop& loop, CredentialSour
              .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "300"}},
              .avoids_proxy = true},
             [url, &loop, done = std::move(done)](const HttpReply& session) mutable {
-              if (session.status != 200) return done(MetadataError(session));
+              if (session.status != 200) return done(SessionError(session));
               FromInstanceRole({.method = "GET",
                                 .url = url + kRolesPath,
                                 .headers = {{"x-aws-ec2-metadata-token", FirstWord(session.body)}},

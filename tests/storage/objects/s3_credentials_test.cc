@@ -113,6 +113,12 @@ TEST_F(S3Credentials, KeysThatExpireEarlyAreRenewedOnceForAllCalls) {
   }
 }
 
+TEST_F(S3Credentials, InstanceMetadataThatDoesNotAnswerMayHaveAHopLimit) {
+  server_.SetFaults(R"({"away": true, "only": ["metadata"]})");
+  EXPECT_THAT(Told(S3UnderTest(server_.Options("instance")).Put("k", "v")),
+              AllOf(StartsWith("UNAVAILABLE"), HasSubstr("hop limit")));
+}
+
 TEST_F(S3Credentials, AContainersRefusedTokenIsNamedAndNotShown) {
   S3Options options = server_.Options("container");
   options.environment.erase("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
