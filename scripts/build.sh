@@ -47,6 +47,7 @@ if "$ROOT/scripts/setup.sh" --check 2>/dev/null; then testing=ON; else testing=O
 # The cache serves every checkout on the machine: paths below the checkout do not count.
 export CCACHE_BASEDIR="${CCACHE_BASEDIR:-$ROOT}"
 export CCACHE_NOHASHDIR=1
+[[ "$JANGADA_LIBRARIES" != conda ]] || export CCACHE_COMPILERTYPE=gcc  # its name does not say so, and no precompiled header would hit
 export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 
 options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo)
