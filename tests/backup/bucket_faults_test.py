@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import subprocess
+import threading
 import time
 
 import jangada
@@ -213,6 +214,35 @@ class BucketFaultsTest(BucketCase):
                 self.bucket.write(key, sound[key])
             self.assertEqual(reader.read(len(sent)), sent)
         self.assertTrue(cluster.json("bucket", "verify")["sound"])
+
+    def test_verify_misses_no_chunk_that_was_rightly_deleted_while_it_ran(self):
+        cluster = self.start("object_storage.chunk_age_ms=200")
+        for topic in ("purged", "trimmed", "lost"):
+            cluster.create(topic, *tiered(100))
+            for value in values(2):
+                produce(cluster, topic, [value])
+                await_tiered(cluster, topic)
+        await_upload(cluster.json)
+        lost = self.chunks(cluster, "lost")[0]
+        is_listing = threading.Event()
+
+        def is_first_listing_of_chunks(request):
+            is_first = request.query.get("prefix", "").endswith("/chunks/") and not is_listing.is_set()
+            if is_first:
+                is_listing.set()
+            return is_first
+        self.bucket.set_faults(held=True, only=["list"], only_if=is_first_listing_of_chunks)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            verification = pool.submit(cluster.attempt, "bucket", "verify", "-o", "json")
+            self.assertTrue(is_listing.wait(PATIENCE))
+            cluster.do("topic", "delete", "purged", "--purge")
+            cluster.do("topic", "trim", "trimmed", "--partition", 0, "--before", 1)
+            cluster.do("bucket", "erase")
+            self.assertEqual(len(self.chunks(cluster, "trimmed")), 1)
+            self.bucket.delete(lost)
+            self.bucket.set_faults()
+            faults = json.loads(verification.result().stdout)["faults"]
+        self.assertEqual([f"{PREFIX}/{one['key']}" for one in faults], [lost])
 
     def test_after_an_erasure_no_object_holds_a_deleted_record_and_all_others_are_restored(self):
         cluster = self.start()  # by default a chunk is cut after an hour, so tails hold most records

@@ -52,6 +52,7 @@ void BucketWalk::Run(const Context& context, Options options,
   Steps()
       .Then([walk](const Next& next) { walk->WalkChunks("", next); })
       .Then([walk](const Next& next) { walk->CheckUnlisted(walk->known_.begin(), next); })
+      .Then([walk](const Next& next) { walk->ReportMissing(next); })
       .Then([walk](const Next& next) { walk->ReadTails(next); })
       .Then([walk](const Next& next) { walk->DeleteOld(next); })
       .Run(std::move(done));
@@ -70,6 +71,7 @@ BucketWalk::BucketWalk(const Context& context, Options options,
       topics_.insert(topic->id);
       Known& known = known_[{topic->id, point->image.FindGroup(group)->partition}];
       known.topic = topic;
+      known.group = group;
       if (point == options_.oldest_kept.get()) known.oldest_kept = &partition;
       if (point == options_.newest.get()) known.newest = &partition;
     }
@@ -164,10 +166,9 @@ void BucketWalk::LeavePartition() {
   if (!partition_) return;
   const std::string folder =
       bucket::PartitionFolder(backup(), partition_->first, partition_->second);
-  for (const auto& [id, chunk] : newest_.chunks) {
-    AddFault(bucket::ChunkKey(folder, id), "is missing", &chunk);
-  }
-  if (!newest_.damage.empty() && newest_.chunks.empty()) {
+  if (!newest_.chunks.empty()) {
+    missing_.push_back({known_.at(*partition_).group, folder, std::move(newest_.chunks)});
+  } else if (!newest_.damage.empty()) {
     AddFault(folder, "has an index that cannot be read: " + newest_.damage, nullptr);
   }
   partition_.reset();
@@ -265,6 +266,23 @@ void BucketWalk::CheckUnlisted(std::map<PartitionName, Known>::iterator from,
                  [this, unlisted, done = std::move(done)](const Status& entered) mutable {
                    entered.ok() ? CheckUnlisted(unlisted, std::move(done)) : done(entered);
                  });
+}
+
+void BucketWalk::ReportMissing(Callback<Status> done) {
+  Steps()
+      .Then([this](const Next& next) {
+        if (!options_.follows_backup) return next();
+        DropObsoleteChunks(context_, options_.newest, missing_, next);
+      })
+      .Then([this](const Next& next) {
+        for (const MissingChunks& partition : missing_) {
+          for (const auto& [id, chunk] : partition.chunks) {
+            AddFault(bucket::ChunkKey(partition.folder, id), "is missing", &chunk);
+          }
+        }
+        next();
+      })
+      .Run(std::move(done));
 }
 
 // ---- tails and images ----

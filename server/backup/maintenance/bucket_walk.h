@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "jangada/v1/backup.pb.h"
+#include "server/backup/maintenance/missing_chunks.h"
 #include "server/backup/maintenance/named_chunks.h"
 #include "server/backup/point/point_loader.h"
 
@@ -26,6 +27,9 @@ class BucketWalk {
     /// owns, and the metadata was confirmed to be current after they were read.
     PointPtr oldest_kept = {};
     bool reads_records = false;
+    /// The backup goes on beside the walk, so a chunk is missing only if it is still needed at the
+    /// walk's end.
+    bool follows_backup = false;
     /// These objects are read in any case: they were found damaged.
     std::set<std::string> suspects = {};
     /// The chunks of purged topics are deleted, although `newest` names them. The bucket is full,
@@ -48,6 +52,7 @@ class BucketWalk {
   using PartitionName = std::pair<Uuid, int32_t>;  // a topic's id, and a number
   struct Known {
     const TopicInfo* topic = nullptr;
+    GroupId group;
     const PartitionPoint* newest = nullptr;
     const PartitionPoint* oldest_kept = nullptr;
     bool is_checked = false;
@@ -72,6 +77,7 @@ class BucketWalk {
   void ReadAndDelete(Callback<Status> done);
   void ReadChunk(const std::string& key, const bucket::Extent& chunk, Callback<Status> done);
   void CheckUnlisted(std::map<PartitionName, Known>::iterator from, Callback<Status> done);
+  void ReportMissing(Callback<Status> done);
   void ReadTails(Callback<Status> done);
   void CheckTail(const Bytes& tail, const bucket::DatedKey& name, const std::string& key);
   void DeleteOld(Callback<Status> done);
@@ -85,6 +91,7 @@ class BucketWalk {
 
   std::map<PartitionName, Known> known_;
   std::set<Uuid> topics_;  // of the two points, and of the cluster
+  std::vector<MissingChunks> missing_;
 
   // Of the page of the listing.
   storage::ObjectListing page_;

@@ -55,6 +55,7 @@ void CheckNewestMoment(const Context& context, BucketWalk::Options options,
                         });
       })
       .Then([&context, progress](Found& found, const Next& next) {
+        found.options.follows_backup = true;
         found.options.fault =
             FindLostImage(*found.options.newest, context.bucket.config().interval_ms);
         BucketWalk::Run(context, std::move(found.options), progress, next);
