@@ -15,6 +15,7 @@
 #include "server/grpc/access/gate.h"
 #include "server/grpc/call/call_meter.h"
 #include "server/grpc/forwarding/forwarding_broker.h"
+#include "server/grpc/groups/record_times.h"
 #include "server/grpc/grpc_server.h"
 #include "server/grpc/intake/address_shares.h"
 #include "server/grpc/log/parking_places.h"
@@ -45,6 +46,7 @@ struct ServiceContext {
   AnswerBudget consume_bytes;
   ParkingPlaces parking;
   WatchLines watch_lines;
+  RecordTimes record_times;
   AddressShares calls{options.max_calls};
   AddressShares request_bytes{options.max_request_bytes_in_flight};
   /// Requests of streams that wait for room.

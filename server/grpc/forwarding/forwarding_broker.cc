@@ -1,6 +1,7 @@
 #include "server/grpc/forwarding/forwarding_broker.h"
 
 #include <algorithm>
+#include <map>
 
 #include "server/broker/group_broker.h"
 #include "server/broker/transaction_broker.h"
@@ -13,6 +14,10 @@
 
 namespace jangada::server::grpc_api {
 namespace {
+
+/// In one call of ListEnds to another node.
+constexpr size_t kMaxEndsPartitions = 1'000;
+static_assert(2 * kMaxEndsPartitions <= kMaxListOffsetsQueries, "each takes two queries");
 
 /// A long poll, answered by its partition or by its cancellation, whichever comes first.
 class LongPoll {
@@ -235,6 +240,57 @@ void ForwardingBroker::ListOffset(const TopicPartition& where, int64_t timestamp
     broker_.ListOffset(where, timestamp_ms, std::move(listed));
   };
   RetryRead(scope, attempt, std::move(done));
+}
+
+void ForwardingBroker::ListEnds(const std::vector<TopicPartition>& partitions,
+                                const CallScope& scope, const EndsAnswer& answer) {
+  std::map<std::optional<NodeId>, std::vector<TopicPartition>> by_leader;
+  for (const TopicPartition& where : partitions) {
+    const std::optional<NodeId> leader = NodeFor(where, scope);
+    std::vector<TopicPartition>& led = by_leader[leader];
+    led.push_back(where);
+    if (led.size() == kMaxEndsPartitions) ListEndsAt(leader, std::exchange(led, {}), scope, answer);
+  }
+  for (const auto& [leader, led] : by_leader) {
+    if (!led.empty()) ListEndsAt(leader, led, scope, answer);
+  }
+}
+
+void ForwardingBroker::ListEndsAt(std::optional<NodeId> node,
+                                  const std::vector<TopicPartition>& partitions,
+                                  const CallScope& scope, const EndsAnswer& answer) {
+  const auto peer = Remote(node, scope);
+  if (peer == nullptr) {
+    for (const TopicPartition& where : partitions) ListEndsOf(where, scope, answer);
+    return;
+  }
+  // One partition that has lost its majority holds up the whole call, so the others need time left.
+  remote::ListEnds(
+      peer, partitions, OneAttempt(scope.WithDeadline(AfterNow(scope.MicrosLeft() / 2))),
+      [this, partitions, scope, answer](const std::vector<Result<ListedOffset>>& listed) {
+        for (size_t i = 0; i < partitions.size(); ++i) {
+          const Result<ListedOffset>& earliest = listed[2 * i];
+          const Result<ListedOffset>& latest = listed[2 * i + 1];
+          if (earliest.ok() && latest.ok()) {
+            answer(partitions[i], PartitionEnds{*earliest, *latest});
+          } else {
+            ListEndsOf(partitions[i], scope, answer);
+          }
+        }
+      });
+}
+
+void ForwardingBroker::ListEndsOf(const TopicPartition& where, const CallScope& scope,
+                                  const EndsAnswer& answer) {
+  ListOffset(where, kEarliestOffset, v1::ISOLATION_READ_UNCOMMITTED, scope,
+             [this, where, scope, answer](const Result<ListedOffset>& earliest) {
+               if (!earliest.ok()) return answer(where, earliest.error());
+               ListOffset(where, kLatestOffset, v1::ISOLATION_READ_UNCOMMITTED, scope,
+                          [where, answer, start = *earliest](const Result<ListedOffset>& latest) {
+                            if (!latest.ok()) return answer(where, latest.error());
+                            answer(where, PartitionEnds{start, *latest});
+                          });
+             });
 }
 
 void ForwardingBroker::DescribePartition(const TopicPartition& where, const CallScope& scope,

@@ -11,6 +11,7 @@
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "server/broker/broker.h"
 #include "server/grpc/call/call_scope.h"
@@ -36,6 +37,11 @@ struct CoordinatorCall {
 
 template <class Request>
 inline constexpr bool kNamesGroup = requires(const Request& request) { request.group(); };
+
+struct PartitionEnds {
+  ListedOffset earliest;
+  ListedOffset latest;  // the high watermark
+};
 
 class ForwardingBroker {
  public:
@@ -63,6 +69,11 @@ class ForwardingBroker {
   /// The last stable offset and the records' end are -1 where an older leader does not tell them.
   void ListOffset(const TopicPartition& where, int64_t timestamp_ms, v1::Isolation isolation,
                   const CallScope& scope, Callback<Result<ListedOffset>> done);
+  /// Calls `answer` once for each partition, as its ends come. The partitions of another node share
+  /// a call; those that it leaves unanswered are then asked one by one.
+  using EndsAnswer = std::function<void(const TopicPartition&, const Result<PartitionEnds>&)>;
+  void ListEnds(const std::vector<TopicPartition>& partitions, const CallScope& scope,
+                const EndsAnswer& answer);
   /// A view that no leader gave counts as kNotLeader.
   void DescribePartition(const TopicPartition& where, const CallScope& scope,
                          Callback<Result<PartitionView>> done);
@@ -105,6 +116,9 @@ class ForwardingBroker {
                  Callback<Result<ProduceResult>> done);
   void FetchLocally(FetchRequest request, v1::Isolation isolation, const CallScope& scope,
                     Callback<Result<FetchResult>> done);
+  void ListEndsAt(std::optional<NodeId> node, const std::vector<TopicPartition>& partitions,
+                  const CallScope& scope, const EndsAnswer& answer);
+  void ListEndsOf(const TopicPartition& where, const CallScope& scope, const EndsAnswer& answer);
   void FindCoordinatorOnce(const std::string& group, Callback<Result<NodeId>> done);
   void FindTransactionCoordinatorOnce(const std::string& transactional_id,
                                       Callback<Result<NodeId>> done);

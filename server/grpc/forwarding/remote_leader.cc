@@ -41,12 +41,14 @@ void AppendAt(const std::shared_ptr<Peer>& leader, v1::ProduceRequest produce,
       });
 }
 
-Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response, int64_t timestamp_ms) {
-  if (response.answers_size() != 1) {
+Result<ListedOffset> ListedFrom(const Result<v1::ListOffsetsResponse>& response, int queries,
+                                int index, int64_t timestamp_ms) {
+  if (!response.ok()) return response.error();
+  if (response->answers_size() != queries) {
     return Error{ErrorCode::kInternal,
                  "The partition's leader returned the wrong number of offsets."};
   }
-  const auto& answer = response.answers(0);
+  const auto& answer = response->answers(index);
   if (answer.has_error()) return ErrorFromDetail(answer.error());
   // A leader that knows no transactions tells its high watermark only to those who ask for it.
   const int64_t end = timestamp_ms == kLatestOffset ? answer.offset() : -1;
@@ -131,8 +133,32 @@ void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where
   Forward<LogAsync, v1::ListOffsetsRequest, v1::ListOffsetsResponse>(
       leader, leader->log.async(), &LogAsync::ListOffsets, std::move(forwarded), scope,
       [timestamp_ms, done = std::move(done)](Result<v1::ListOffsetsResponse> response) mutable {
-        if (!response.ok()) return done(response.error());
-        done(ListedFrom(*response, timestamp_ms));
+        done(ListedFrom(response, /*queries=*/1, /*index=*/0, timestamp_ms));
+      });
+}
+
+void ListEnds(const std::shared_ptr<Peer>& leader, const std::vector<TopicPartition>& partitions,
+              const CallScope& scope, Callback<std::vector<Result<ListedOffset>>> done) {
+  v1::ListOffsetsRequest forwarded;
+  forwarded.set_isolation(v1::ISOLATION_READ_UNCOMMITTED);
+  for (const TopicPartition& where : partitions) {
+    for (const v1::OffsetAt at : {v1::OFFSET_AT_EARLIEST, v1::OFFSET_AT_LATEST}) {
+      auto* query = forwarded.add_queries();
+      query->set_topic(where.topic);
+      query->set_partition(where.partition);
+      query->set_at(at);
+    }
+  }
+  const int queries = forwarded.queries_size();
+  Forward<LogAsync, v1::ListOffsetsRequest, v1::ListOffsetsResponse>(
+      leader, leader->log.async(), &LogAsync::ListOffsets, std::move(forwarded), scope,
+      [queries, done = std::move(done)](const Result<v1::ListOffsetsResponse>& response) mutable {
+        std::vector<Result<ListedOffset>> listed;
+        for (int i = 0; i < queries; i += 2) {
+          listed.push_back(ListedFrom(response, queries, i, kEarliestOffset));
+          listed.push_back(ListedFrom(response, queries, i + 1, kLatestOffset));
+        }
+        done(std::move(listed));
       });
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "base/result.h"
 #include "server/grpc/call/call_scope.h"
@@ -22,6 +23,9 @@ void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request,
 void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
                 int64_t timestamp_ms, v1::Isolation isolation, const CallScope& scope,
                 Callback<Result<ListedOffset>> done);
+/// Answers the earliest and the latest offset of each partition in turn.
+void ListEnds(const std::shared_ptr<Peer>& leader, const std::vector<TopicPartition>& partitions,
+              const CallScope& scope, Callback<std::vector<Result<ListedOffset>>> done);
 void DescribePartition(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
                        const CallScope& scope, Callback<Result<PartitionView>> done);
 void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& where, int64_t offset,

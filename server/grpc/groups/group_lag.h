@@ -1,5 +1,10 @@
-// Lag: how far consumer groups are behind the ends of what they read. Any thread.
+// Lag: how far consumer groups are behind the ends of what they read. Each partition is asked once,
+// however many groups read it, and one that does not answer delays no question to another. Any
+// thread.
 #pragma once
+
+#include <cstdint>
+#include <vector>
 
 #include "base/callback.h"
 #include "jangada/v1/group.pb.h"
@@ -8,10 +13,18 @@
 
 namespace jangada::server::grpc_api {
 
-/// Fills offsets of the log and lags of `partition`, whose topic, number and committed offset are
-/// there, with what its leader answers.
-void FillLag(ServiceContext& shared, const CallScope& scope,
-             v1::DescribeGroupResponse::Partition* partition, Callback<> done,
-             int64_t* last_stable_offset = nullptr);
+/// One partition of one group. What it points to outlives the measurement.
+struct LagLine {
+  v1::DescribeGroupResponse::Partition* partition = nullptr;
+  int64_t* last_stable_offset = nullptr;  // may be null
+};
+
+/// Fills the offsets of the log and the lags of each line, whose topic, number and committed offset
+/// are there. What is not known by the scope's deadline is -1.
+///
+/// Compaction may remove a group's first unread record, so in a compacted topic its timestamp is
+/// fetched again once it has been known for `refetch_after_us`.
+void MeasureLags(ServiceContext& shared, const CallScope& scope, const std::vector<LagLine>& lines,
+                 int64_t refetch_after_us, Callback<> done);
 
 }  // namespace jangada::server::grpc_api

@@ -1,7 +1,10 @@
 #include "server/grpc/groups/group_lag_watch.h"
 
 #include <algorithm>
+#include <chrono>
 #include <condition_variable>
+#include <deque>
+#include <map>
 #include <mutex>
 #include <set>
 #include <string>
@@ -21,8 +24,11 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-/// How long the leaders of one group's partitions may take.
-constexpr int64_t kGroupUs = 3'000'000;
+/// Groups whose offsets are read at the same time, so that they share their read barriers.
+constexpr size_t kGroupsReadAtOnce = 32;
+/// See MeasureLags.
+constexpr int64_t kRefetchTimestampsUs = 600'000'000;
+constexpr int64_t kForgetTimestampsUs = 60'000'000;
 
 constexpr size_t kMaxStalls = 100;
 /// The watch takes its turn at the workers like one more caller.
@@ -31,9 +37,13 @@ constexpr CallerKey kWatchTurn = 0;
 /// What is known of one group while its partitions are asked.
 struct GroupUnderWatch {
   std::string id;
-  GroupDescription description;
+  bool is_described = false;
+  bool has_offsets = false;   // its coordinator has answered which, if any
+  diagnosis::GroupLook look;  // without the partitions
   v1::DescribeGroupResponse lags;
-  std::vector<int64_t> last_stable_offsets;  // beside the partitions of `lags`
+  // Beside the partitions of `lags`.
+  std::vector<bool> is_assigned;
+  std::vector<int64_t> last_stable_offsets;
 };
 
 /// Sorted by name.
@@ -78,14 +88,7 @@ std::set<TopicPartition> AssignedIn(const GroupDescription& description) {
 }
 
 diagnosis::GroupLook LookOf(const GroupUnderWatch& group) {
-  const GroupDescription& description = group.description;
-  const bool has_members = !description.members.empty();
-  diagnosis::GroupLook look{
-      .group = ToUtf8(group.id),
-      .has_members = has_members,
-      .is_rebalancing = has_members && description.state != GroupState::kStable,
-      .epoch = description.epoch};
-  const std::set<TopicPartition> assigned = AssignedIn(description);
+  diagnosis::GroupLook look = group.look;
   for (const auto& one : group.lags.partitions()) {
     if (one.committed_offset() < 0) {  // these come last
       if (one.has_error()) continue;
@@ -100,7 +103,7 @@ diagnosis::GroupLook LookOf(const GroupUnderWatch& group) {
          .committed_offset = one.committed_offset(),
          .lag_records = one.lag_records(),
          .lag_ms = one.lag_ms(),
-         .is_assigned = assigned.contains({one.topic(), one.partition()}),
+         .is_assigned = group.is_assigned.at(look.partitions.size()),
          // A marker may lie between the two.
          .waits_for_transaction = last_stable_offset >= 0 &&
                                   last_stable_offset < one.log_end_offset() &&
@@ -109,11 +112,10 @@ diagnosis::GroupLook LookOf(const GroupUnderWatch& group) {
   return look;
 }
 
-/// The existing partitions that the members read, and in which the group has committed nothing.
-std::set<TopicPartition> UncommittedIn(const GroupDescription& description,
+/// Those of the assigned `partitions` that exist, and in which the group has committed nothing.
+std::set<TopicPartition> UncommittedIn(std::set<TopicPartition> partitions,
                                        const FetchedOffsets& fetched,
                                        const ClusterMetadata& metadata) {
-  std::set<TopicPartition> partitions = AssignedIn(description);
   for (const CommittedOffset& offset : fetched.offsets) {
     if (offset.offset >= 0) partitions.erase(offset.where);
   }
@@ -123,6 +125,52 @@ std::set<TopicPartition> UncommittedIn(const GroupDescription& description,
            where.partition >= std::ssize(topic->partitions);
   });
   return partitions;
+}
+
+void TakeCoordinatorsAnswers(const GroupDescription& description, const FetchedOffsets& fetched,
+                             const ClusterMetadata& metadata, GroupUnderWatch& group) {
+  if (fetched.error != GroupError::kNone) return;
+  const bool has_members = !description.members.empty();
+  group.has_offsets = true;
+  group.is_described = description.error == GroupError::kNone;
+  group.look = {.group = ToUtf8(group.id),
+                .has_members = has_members,
+                .is_rebalancing = has_members && description.state != GroupState::kStable,
+                .epoch = description.epoch};
+  const std::set<TopicPartition> assigned = AssignedIn(description);
+  const auto add = [&group, &assigned](const TopicPartition& where, int64_t committed_offset) {
+    auto* partition = group.lags.add_partitions();
+    partition->set_topic(where.topic);
+    partition->set_partition(where.partition);
+    partition->set_committed_offset(committed_offset);
+    partition->set_lag_records(-1);
+    partition->set_lag_ms(-1);
+    group.is_assigned.push_back(assigned.contains(where));
+    group.last_stable_offsets.push_back(-1);
+  };
+  for (const CommittedOffset& offset : fetched.offsets) {
+    if (offset.offset >= 0) add(offset.where, offset.offset);
+  }
+  for (const TopicPartition& where : UncommittedIn(assigned, fetched, metadata)) add(where, -1);
+}
+
+bool HasMissedRecords(const v1::DescribeGroupResponse::Partition& partition) {
+  return partition.committed_offset() >= 0 &&
+         partition.committed_offset() < partition.log_start_offset();
+}
+
+/// `fetched` was read after the log start offsets. What the group has committed by then, it has
+/// not missed.
+void DiscountLaterCommits(const FetchedOffsets& fetched, GroupUnderWatch& group) {
+  std::map<TopicPartition, int64_t> committed;
+  for (const CommittedOffset& offset : fetched.offsets) committed[offset.where] = offset.offset;
+  for (auto& partition : *group.lags.mutable_partitions()) {
+    if (!HasMissedRecords(partition)) continue;
+    const auto later = committed.find({partition.topic(), partition.partition()});
+    if (later == committed.end()) continue;
+    partition.set_committed_offset(
+        std::clamp(later->second, partition.committed_offset(), partition.log_start_offset()));
+  }
 }
 
 /// The sum of the records, the greatest of the ages. Where the group has committed nothing, only
@@ -168,7 +216,8 @@ void LogNewlyMissed(const std::vector<GroupLagStats>& before,
 
 class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
  public:
-  Rounds(ServiceContext& shared, int64_t every_us) : shared_(shared), every_us_(every_us) {}
+  Rounds(ServiceContext& shared, int64_t every_us, const LagWatchLimits& limits)
+      : shared_(shared), every_us_(every_us), limits_(limits) {}
 
   void WaitForNext() {
     RunAfter(every_us_, [weak = weak_from_this()] {
@@ -185,7 +234,7 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
 
   WatchedGroups groups() const {
     const std::lock_guard lock(mutex_);
-    return groups_;
+    return Now() < current_until_ ? groups_ : WatchedGroups();
   }
 
  private:
@@ -195,13 +244,14 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
       if (stopped_) return;
       running_ = true;
     }
+    began_ = Now();
     found_.measured_partitions = CoordinatedPartitions(shared_.broker);
     shared_.broker.groups().List(OnWorkers<GroupList>([self = shared_from_this()](GroupList list) {
       self->found_.more_groups =
           list.error != GroupError::kNone || list.groups.size() > kMaxWatchedGroups;
       self->left_ = GroupsToWatch(std::move(list.groups));
       std::reverse(self->left_.begin(), self->left_.end());
-      self->Next();
+      self->ReadMore();
     }));
   }
 
@@ -214,73 +264,129 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
     };
   }
 
-  /// Each group's answers come on other threads, one after the other.
-  void Next() {
-    if (left_.empty() || cancellation_->cancelled()) return End();
-    const auto group = std::make_shared<GroupUnderWatch>();
-    group->id = std::move(left_.back());
-    left_.pop_back();
-    const auto self = shared_from_this();
-    shared_.broker.groups().Describe(group->id, [self, group](GroupDescription description) {
-      group->description = std::move(description);
-      self->shared_.broker.groups().Fetch(
-          {.group = group->id, .where = std::nullopt},
-          self->OnWorkers<FetchedOffsets>([self, group](const FetchedOffsets& fetched) {
-            if (fetched.error != GroupError::kNone) self->found_.more_groups = true;
-            fetched.error == GroupError::kNone ? self->Ask(group, fetched) : self->GoOn();
-          }));
-    });
+  /// Runs `step` after `answers` calls of Done, and one more by the caller once it has asked all.
+  /// Not from within an answer, which may come at once or on a shard.
+  std::shared_ptr<Latch> Then(size_t answers, void (Rounds::*step)()) {
+    return std::make_shared<Latch>(static_cast<int>(answers) + 1,
+                                   [self = shared_from_this(), step] {
+                                     RunAfter(0, [self, step] {
+                                       self->shared_.RunByCost(/*is_costly=*/true, kWatchTurn,
+                                                               [self, step] { ((*self).*step)(); });
+                                     });
+                                   });
   }
 
-  void Ask(const std::shared_ptr<GroupUnderWatch>& group, const FetchedOffsets& fetched) {
-    const auto add = [&group](const TopicPartition& where, int64_t committed_offset) {
-      auto* partition = group->lags.add_partitions();
-      partition->set_topic(where.topic);
-      partition->set_partition(where.partition);
-      partition->set_committed_offset(committed_offset);
-      group->last_stable_offsets.push_back(-1);
-    };
-    for (const CommittedOffset& offset : fetched.offsets) {
-      if (offset.offset >= 0) add(offset.where, offset.offset);
+  TimePoint Deadline() const { return began_ + std::chrono::microseconds(limits_.round_us); }
+
+  /// The offsets come before the ends of their partitions, or they might seem to lie beyond them.
+  void ReadMore() {
+    size_t offsets = 0;
+    for (const GroupUnderWatch& group : read_) offsets += group.is_assigned.size();
+    if (left_.empty() || offsets >= limits_.offsets_at_once || cancellation_->cancelled() ||
+        Now() >= Deadline()) {
+      return read_.empty() ? End() : Measure();
     }
-    for (const TopicPartition& where :
-         UncommittedIn(group->description, fetched, *shared_.broker.metadata())) {
-      add(where, -1);
-    }
-    CallScope scope;
-    scope.deadline = AfterNow(kGroupUs);
-    scope.cancellation = cancellation_;
-    const auto latch = std::make_shared<Latch>(
-        group->lags.partitions_size() + 1, [self = shared_from_this(), group] {
-          self->shared_.RunByCost(/*is_costly=*/true, kWatchTurn,
-                                  [self, group] { self->Judge(*group); });
-        });
-    int64_t* last_stable_offset = group->last_stable_offsets.data();
-    for (auto& partition : *group->lags.mutable_partitions()) {
-      FillLag(shared_, scope, &partition, [latch] { latch->Done(); }, last_stable_offset++);
+    const size_t count = std::min(left_.size(), kGroupsReadAtOnce);
+    const auto latch = Then(count, &Rounds::ReadMore);
+    for (size_t i = 0; i < count; ++i) {
+      GroupUnderWatch& group = read_.emplace_back();
+      group.id = std::move(left_.back());
+      left_.pop_back();
+      Read(&group, latch);
     }
     latch->Done();
   }
 
+  void Read(GroupUnderWatch* group, const std::shared_ptr<Latch>& latch) {
+    auto described = [self = shared_from_this(), group, latch](GroupDescription answer) {
+      const auto description = std::make_shared<const GroupDescription>(std::move(answer));
+      self->shared_.broker.groups().Fetch(
+          {.group = group->id, .where = std::nullopt},
+          self->OnWorkers<FetchedOffsets>(
+              [self, group, latch, description](const FetchedOffsets& fetched) {
+                TakeCoordinatorsAnswers(*description, fetched, *self->shared_.broker.metadata(),
+                                        *group);
+                latch->Done();
+              }));
+    };
+    shared_.broker.groups().Describe(group->id, std::move(described));
+  }
+
+  void Measure() {
+    std::vector<LagLine> lines;
+    for (GroupUnderWatch& group : read_) {
+      int64_t* last_stable_offset = group.last_stable_offsets.data();
+      for (auto& partition : *group.lags.mutable_partitions()) {
+        const LagLine line{&partition, last_stable_offset++};
+        if (failed_.contains({partition.topic(), partition.partition()})) {
+          partition.mutable_error();
+        } else {
+          lines.push_back(line);
+        }
+      }
+    }
+    CallScope scope;
+    scope.deadline = Deadline();
+    scope.cancellation = cancellation_;
+    MeasureLags(shared_, scope, lines, kRefetchTimestampsUs,
+                [latch = Then(0, &Rounds::ConfirmMissed)] { latch->Done(); });
+  }
+
+  /// An application may commit and then delete what it has read, as Kafka Streams does, between the
+  /// reading of its offsets and that of the log's start.
+  void ConfirmMissed() {
+    std::vector<GroupUnderWatch*> groups;
+    for (GroupUnderWatch& group : read_) {
+      if (std::ranges::any_of(group.lags.partitions(), HasMissedRecords)) groups.push_back(&group);
+    }
+    const auto latch = Then(groups.size(), &Rounds::JudgeAll);
+    for (GroupUnderWatch* group : groups) {
+      shared_.broker.groups().Fetch(
+          {.group = group->id, .where = std::nullopt},
+          OnWorkers<FetchedOffsets>([group, latch](const FetchedOffsets& fetched) {
+            DiscountLaterCommits(fetched, *group);
+            latch->Done();
+          }));
+    }
+    latch->Done();
+  }
+
+  void JudgeAll() {
+    for (const GroupUnderWatch& group : read_) {
+      if (group.has_offsets) {
+        Judge(group);
+      } else {
+        found_.more_groups = true;
+      }
+    }
+    read_.clear();
+    ReadMore();
+  }
+
   void Judge(const GroupUnderWatch& group) {
+    for (const auto& partition : group.lags.partitions()) {
+      if (partition.has_error()) failed_.insert({partition.topic(), partition.partition()});
+    }
     const diagnosis::GroupLook look = LookOf(group);
     if (!look.partitions.empty()) found_.lags.push_back(SumOf(group.id, group.lags));
-    if (group.description.error == GroupError::kNone) {
+    if (group.is_described) {
       auto stall = trends_.Add(look, QuotaNowUs() / 1000);
       // Groups that never commit are often sound, and must leave room for the others.
       const bool is_minor = stall && stall->kind() == v1::NodeReport::GroupStall::UNCOMMITTED;
       const size_t most = is_minor ? kMaxStalls / 2 : kMaxStalls;
       if (stall && found_.stalls.size() < most) found_.stalls.push_back(*std::move(stall));
     }
-    GoOn();
-  }
-
-  /// Not from within the answer: a thousand groups would be a deep stack.
-  void GoOn() {
-    RunAfter(0, [self = shared_from_this()] { self->Next(); });
   }
 
   void End() {
+    if (!left_.empty()) found_.more_groups = true;
+    const int64_t took_us = -MicrosUntil(began_);
+    if ((!left_.empty() || took_us > limits_.overdue_us) && !cancellation_->cancelled()) {
+      log::Warn("measuring the lag of consumer groups took too long took_ms={} groups_left_out={}",
+                took_us / 1000, left_.size());
+    }
+    failed_.clear();
+    shared_.record_times.ForgetUnusedSince(began_ - std::chrono::microseconds(kForgetTimestampsUs));
     // A partition that moved away during the round has not answered for all its groups.
     const std::vector<int32_t> still_led = CoordinatedPartitions(shared_.broker);
     std::erase_if(found_.measured_partitions, [&still_led](int32_t partition) {
@@ -290,6 +396,7 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
     LogNewlyMissed(groups_.lags, found_.lags);
     trends_.EndRound();
     groups_ = std::exchange(found_, {});
+    current_until_ = AfterNow(every_us_ + limits_.overdue_us);
     running_ = false;
     if (!stopped_) WaitForNext();
     ended_.notify_all();
@@ -297,10 +404,14 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
 
   ServiceContext& shared_;
   const int64_t every_us_;
+  const LagWatchLimits limits_;
   const std::shared_ptr<CancellationToken> cancellation_ = std::make_shared<CancellationToken>();
 
   // The round's that is under way.
-  std::vector<std::string> left_;  // the next is the last
+  TimePoint began_;
+  std::vector<std::string> left_;     // the next is the last
+  std::deque<GroupUnderWatch> read_;  // and not yet judged; answers hold pointers to them
+  std::set<TopicPartition> failed_;   // for earlier groups; later ones do not wait for them again
   WatchedGroups found_;
   diagnosis::GroupTrends trends_;
 
@@ -308,12 +419,13 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
   std::condition_variable ended_;
   // Under mutex_.
   WatchedGroups groups_;
+  TimePoint current_until_;
   bool running_ = false;
   bool stopped_ = false;
 };
 
-GroupLagWatch::GroupLagWatch(ServiceContext& shared, int64_t every_us)
-    : rounds_(std::make_shared<Rounds>(shared, every_us)) {
+GroupLagWatch::GroupLagWatch(ServiceContext& shared, int64_t every_us, const LagWatchLimits& limits)
+    : rounds_(std::make_shared<Rounds>(shared, every_us, limits)) {
   rounds_->WaitForNext();
 }
 

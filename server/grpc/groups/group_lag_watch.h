@@ -1,6 +1,7 @@
 // GroupLagWatch: how far the groups that this node coordinates are behind, and which of them do not
-// get on, for whoever watches the node: looked at from time to time, one group after the other, so
-// that it never is much work at once. Any thread.
+// get on, for whoever watches the node. A round measures the groups together, so a partition that
+// does not answer is waited for once. What a round could not learn in time is reported as unknown,
+// never as its former value. Any thread.
 #pragma once
 
 #include <cstddef>
@@ -25,16 +26,26 @@ struct WatchedGroups {
   bool more_groups = false;                       // some groups of those partitions are left out
 };
 
+struct LagWatchLimits {
+  /// A round begins no question after so long.
+  int64_t round_us = 10'000'000;
+  /// Its results are withdrawn if the next round, once due, has not ended within this time. A
+  /// question to this node's own shards cannot be cancelled.
+  int64_t overdue_us = 20'000'000;
+  /// Bounds the memory: with so many offsets read, their groups are measured before more are read.
+  size_t offsets_at_once = 100'000;
+};
+
 class GroupLagWatch {
  public:
-  /// `API` outlives it. Looks every so many microseconds, and for the first time after as many.
-  GroupLagWatch(ServiceContext& shared, int64_t every_us);
+  /// `shared` outlives it. Looks every so many microseconds, and for the first time after as many.
+  GroupLagWatch(ServiceContext& shared, int64_t every_us, const LagWatchLimits& limits = {});
   /// Calls off what is under way, and waits for it.
   ~GroupLagWatch();
   GroupLagWatch(const GroupLagWatch&) = delete;
   GroupLagWatch& operator=(const GroupLagWatch&) = delete;
 
-  /// As of the last round.
+  /// As of the last round; nothing while the next one is overdue.
   WatchedGroups groups() const;
 
  private:

@@ -106,15 +106,13 @@ void AddPartitions(const FetchedOffsets& offsets, v1::DescribeGroupResponse* res
 
 void FillLags(ServiceContext& shared, const CallScope& scope, v1::DescribeGroupResponse* response,
               Callback<> done) {
-  if (response->partitions().empty()) return done();
   // These are questions of our own: also where the call came from another node, they may go on.
   CallScope part = scope.WithDeadline(AfterNow(kPartUs));
   part.forwarded = part.no_forward = false;
   part.anonymous_client.reset();
-  auto latch = std::make_shared<Latch>(response->partitions_size(), std::move(done));
-  for (auto& partition : *response->mutable_partitions()) {
-    FillLag(shared, part, &partition, [latch] { latch->Done(); });
-  }
+  std::vector<LagLine> lines;
+  for (auto& partition : *response->mutable_partitions()) lines.push_back({&partition, nullptr});
+  MeasureLags(shared, part, lines, /*refetch_after_us=*/0, std::move(done));
 }
 
 void DescribeHere(UnaryCall* call, const std::string& group, v1::DescribeGroupResponse* response,
