@@ -38,7 +38,7 @@ void PeerCalls::Ask(std::shared_ptr<v1::Peer::Stub> stub, NodeId to, PeerCall ca
   // Of the monotonic clock: a wall clock that jumps must not end it, nor keep it open.
   pending->client_context.set_deadline(
       gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_micros(timeout_us, GPR_TIMESPAN)));
-  wire::EncodeIdentity(context_.identity(), pending->question.mutable_from());
+  wire::EncodeIdentity(context_.IdentityFor(to), pending->question.mutable_from());
   pending->question.set_to(to.value());
   pending->question.set_method(std::move(call.method));
   pending->question.set_payload(call.payload.data(), call.payload.size());

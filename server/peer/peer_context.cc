@@ -22,6 +22,30 @@ constexpr int kHttp2FrameBytes = 4 << 20;
 
 }  // namespace
 
+PeerIdentity PeerContext::identity() const {
+  const std::lock_guard lock(mutex_);
+  return identity_;
+}
+
+PeerIdentity PeerContext::IdentityFor(NodeId reader) const {
+  const std::lock_guard lock(mutex_);
+  PeerIdentity identity = identity_;
+  if (const auto seen = generations_seen_.find(reader); seen != generations_seen_.end()) {
+    identity.generations_seen.insert(*seen);
+  }
+  if (const auto at = registered_addresses_.find(reader); at != registered_addresses_.end()) {
+    identity.registered_addresses.insert(*at);
+  }
+  return identity;
+}
+
+void PeerContext::SetIdentity(PeerIdentity identity) {
+  const std::lock_guard lock(mutex_);
+  generations_seen_ = std::exchange(identity.generations_seen, {});
+  registered_addresses_ = std::exchange(identity.registered_addresses, {});
+  identity_ = std::move(identity);
+}
+
 Status PeerContext::Judge(const PeerIdentity& peer) {
   const std::string who = "node " + std::to_string(peer.node.value());
   // Each node speaks as its cluster's feature level has it, and understands what came before.
@@ -59,8 +83,8 @@ std::vector<std::pair<const char*, int>> CommonChannelArguments() {
   return {
       {GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, kMaxFrame},
       {GRPC_ARG_MAX_SEND_MESSAGE_LENGTH, kMaxFrame},
-      {GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPatientKeepaliveTimeoutMs},
-      {compat::kGrpcPingTimeoutMs, kPatientKeepaliveTimeoutMs},
+      {GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs},
+      {compat::kGrpcPingTimeoutMs, kKeepaliveTimeoutMs},
       {GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1},
       {GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0},  // no limit
       {GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kLeastPingIntervalMs},
@@ -75,11 +99,8 @@ std::vector<std::pair<const char*, int>> CommonChannelArguments() {
 grpc::ChannelArguments DialerArguments(ConnectionClass kind) {
   grpc::ChannelArguments arguments;
   for (const auto& [name, value] : CommonChannelArguments()) arguments.SetInt(name, value);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
-  if (kind == ConnectionClass::kControl) {
-    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
-    arguments.SetInt(compat::kGrpcPingTimeoutMs, kKeepaliveTimeoutMs);
-  }
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS,
+                   kind == ConnectionClass::kControl ? kKeepaliveTimeMs : kSlowKeepaliveTimeMs);
   if (kind == ConnectionClass::kBulk) LimitUnsentBytes(&arguments);
   // Channels with equal arguments would share one connection, and a vote would queue behind
   // megabytes.

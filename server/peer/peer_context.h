@@ -21,24 +21,26 @@ namespace jangada::server {
 
 class GrpcTls;
 
-/// A silently dead peer is noticed after at most the sum of both, by the control connection.
+/// A silently dead peer is noticed after at most the sum of both, by the control connection, whose
+/// loss ends the other two. A ping may wait behind megabytes, which take seconds on a slow line.
 inline constexpr int kKeepaliveTimeMs = 2'000;
-inline constexpr int kKeepaliveTimeoutMs = 2'000;
-/// On the other connections a question waits behind megabytes, which take seconds on a slow line.
-inline constexpr int kPatientKeepaliveTimeoutMs = 10'000;
+inline constexpr int kKeepaliveTimeoutMs = 10'000;
+/// The other two ping less often. If one of them alone breaks while it carries something, the
+/// kernel ends it: gRPC gives it the timeout above as TCP_USER_TIMEOUT.
+inline constexpr int kSlowKeepaliveTimeMs = 10'000;
 
 struct PeerContext {
   PeerContext(const PeerIdentity& identity, PeerSink& sink, Executor& executor)
-      : sink(sink), executor(executor), self(identity.node), identity_(identity) {}
+      : sink(sink), executor(executor), self(identity.node) {
+    SetIdentity(identity);
+  }
 
-  PeerIdentity identity() const {
-    const std::lock_guard lock(mutex_);
-    return identity_;
-  }
-  void SetIdentity(const PeerIdentity& identity) {
-    const std::lock_guard lock(mutex_);
-    identity_ = identity;
-  }
+  /// Who this node is, without what it knows of the others.
+  PeerIdentity identity() const;
+  /// The same, with what it knows of `reader`. Each question and each answer carries one, and a
+  /// node looks only for itself in it.
+  PeerIdentity IdentityFor(NodeId reader) const;
+  void SetIdentity(PeerIdentity identity);
 
   /// Whether we will talk with a node that says this of itself. kUnsupportedVersion,
   /// kPermissionDenied.
@@ -77,7 +79,9 @@ struct PeerContext {
 
  private:
   mutable std::mutex mutex_;
-  PeerIdentity identity_;
+  PeerIdentity identity_;  // its two maps are empty, and kept here:
+  std::map<NodeId, FolderGeneration> generations_seen_;
+  std::map<NodeId, Endpoint> registered_addresses_;
   std::map<NodeId, PeerCounters> peers_;
 };
 

@@ -70,8 +70,10 @@ void PeerLink::Stop(Callback<> on_stopped) {
 void PeerLink::Nudge() {
   if (stopped_) return;
   for (ConnectionClass kind : kConnectionClasses) {
-    if (state(kind).redial_timer == 0 || state(kind).refused) continue;
-    context_.executor.Cancel(std::exchange(state(kind).redial_timer, 0));
+    Connection& connection = state(kind);
+    if ((connection.redial_timer == 0 && !connection.awaits_control) || connection.refused)
+      continue;
+    context_.executor.Cancel(std::exchange(connection.redial_timer, 0));
     Dial(kind);
   }
 }
@@ -129,6 +131,7 @@ void PeerLink::Dial(ConnectionClass kind, bool plaintext) {
   CHECK(stream(kind) == nullptr);
   const uint64_t attempt = ++connection.attempt;
   connection.refused = false;
+  connection.awaits_control = false;
   connection.dialed = addresses_.current();
   connection.with_tls = context_.tls != nullptr && !plaintext;
   auto channel =
@@ -139,7 +142,7 @@ void PeerLink::Dial(ConnectionClass kind, bool plaintext) {
     stubs_.at(static_cast<size_t>(kind)) = v1::Peer::NewStub(channel);
   }
   v1::PeerHello hello;
-  const PeerIdentity identity = context_.identity();
+  const PeerIdentity identity = context_.IdentityFor(peer_);
   wire::EncodeIdentity(identity, hello.mutable_from());
   if (identity.registered_addresses.contains(peer_)) {
     hello.set_registered_address(identity.registered_addresses.at(peer_).ToString());
@@ -297,6 +300,9 @@ void PeerLink::OnDialFailed(ConnectionClass kind, const grpc::Status& status) {
   }
   if (failed.again) {
     Dial(kind);
+  } else if (kind != ConnectionClass::kControl && !connection.refused &&
+             !state(ConnectionClass::kControl).connected) {
+    connection.awaits_control = true;  // one connection is enough to find that the peer is back
   } else {
     DialLater(kind, connection.refused ? kRefusedBackoffUs : connection.backoff.NextUs());
   }

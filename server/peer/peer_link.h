@@ -76,7 +76,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     Endpoint dialed;
     bool with_tls = false;
     bool connected = false;
-    bool refused = false;  // by either side
+    bool refused = false;         // by either side
+    bool awaits_control = false;  // it is dialed again at the next Nudge, not by a timer
     int64_t connected_at_us = 0;
     Backoff backoff{kFirstBackoffUs, kLongestBackoffUs};  // before the next dial
     Executor::TimerId redial_timer = 0;                   // 0 unless waiting to dial

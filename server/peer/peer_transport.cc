@@ -30,7 +30,7 @@ constexpr int64_t kFlushAnywayUs = 25'000;
 /// A connection has one stream, and the peer asks a question now and then.
 constexpr int kMaxStreamsOfConnection = 1024;
 /// A dialer that lives pings sooner, so an idle connection carries the pings of one side only.
-constexpr int kListenerKeepaliveTimeMs = kKeepaliveTimeMs * 3 / 2;
+constexpr int kListenerKeepaliveTimeMs = kSlowKeepaliveTimeMs * 3 / 2;
 
 using Links = std::map<NodeId, std::shared_ptr<PeerLink>>;
 

@@ -72,7 +72,8 @@ class RaftService::Stream final
     received_.Clear();
     const v1::PeerHello& hello = frame.hello();
     judgement_ = service_.judgement_;
-    wire::EncodeIdentity(context_.identity(), reply_.mutable_identity());
+    wire::EncodeIdentity(context_.IdentityFor(NodeId(hello.from().node_id())),
+                         reply_.mutable_identity());
     const Result<PeerIdentity> judged = JudgeCaller(context_, hello.from(), hello.to());
     if (!judged.ok()) return RefuseHello(hello, judged.error().message);
     if (!wire::DecodeConnectionClass(hello.lane())) {
@@ -186,7 +187,8 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
 
   void Start(RaftService& service, const std::string& far_end, const v1::PeerQuestion& question) {
     PeerContext& context = service.context_;
-    wire::EncodeIdentity(context.identity(), answer_->mutable_identity());
+    wire::EncodeIdentity(context.IdentityFor(NodeId(question.from().node_id())),
+                         answer_->mutable_identity());
     const Result<PeerIdentity> judged = JudgeCaller(context, question.from(), question.to());
     if (!judged.ok()) {
       const int32_t from = question.from().node_id();

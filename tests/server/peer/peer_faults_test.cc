@@ -135,6 +135,45 @@ class DeafPeer final : public v1::Peer::CallbackService {
   std::unique_ptr<grpc::Server> server_;
 };
 
+/// A peer that ends each stream after its hello, and counts them.
+class FailingPeer final : public v1::Peer::Service {
+ public:
+  FailingPeer() {
+    grpc::ServerBuilder builder;
+    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_);
+    builder.RegisterService(this);
+    server_ = builder.BuildAndStart();
+  }
+  ~FailingPeer() override { server_->Shutdown(std::chrono::system_clock::now()); }
+  Endpoint endpoint() const { return {"127.0.0.1", static_cast<uint16_t>(port_)}; }
+
+  grpc::Status Connect(
+      grpc::ServerContext*,
+      grpc::ServerReaderWriter<v1::PeerHelloReply, v1::PeerFrame>* stream) override {
+    v1::PeerFrame frame;
+    if (stream->Read(&frame) && frame.hello().lane() != v1::PEER_LANE_CONTROL) ++other_than_control;
+    return {grpc::StatusCode::UNAVAILABLE, "not now"};
+  }
+
+  std::atomic<int> other_than_control = 0;
+
+ private:
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+TEST(PeerFaultsTest, OnlyTheControlConnectionKeepsDialingAndTheOthersFollowIt) {
+  FailingPeer failing;
+  TestNode a(1), b(2);
+  a.transport->SetPeers({{NodeId(2), {failing.endpoint()}}});
+  ASSERT_TRUE(a.sink.WaitFor([](const auto& seen) { return seen.unreachable.size() >= 5; }));
+  EXPECT_LE(failing.other_than_control, 2);
+  a.transport->SetPeers({{NodeId(2), {b.endpoint}}});
+  ASSERT_TRUE(a.sink.WaitForConnected(NodeId(2)));
+  a.transport->Send(kGroup, MessageTo(2, 1, AppendOf(1, 10)));
+  EXPECT_TRUE(b.sink.WaitForMessages(1));
+}
+
 TEST(PeerFaultsTest, SilentPeerIsNoticed) {
   TestNode a(1), b(2);
   Forwarder cable(b.endpoint.port);

@@ -174,5 +174,25 @@ TEST(PeerHandshakeTest, NewIdentityIsToldFromTheNextConnectionOn) {
   }
 }
 
+TEST(PeerHandshakeTest, ANodeIsShownItsOwnGenerationAndNoOther) {
+  const auto among_thirty = [](int node) {
+    PeerIdentity identity = IdentityOf(node);
+    for (int other = 1; other <= 30; ++other) {
+      identity.generations_seen[NodeId(other)] = {IdentityOf(other).disk_id, 7};
+    }
+    return identity;
+  };
+  TestNode a(among_thirty(1)), b(among_thirty(2));
+  ConnectAll({&a, &b});
+  ASSERT_TRUE(a.Ask(b.id, "method", "").ok());
+  for (const TestNode* node : {&a, &b}) {
+    const std::map<NodeId, FolderGeneration> own = {
+        {node->id, {IdentityOf(node->id.value()).disk_id, 7}}};
+    const std::vector<PeerIdentity> checked = node->sink.seen().checked;
+    EXPECT_GE(checked.size(), 3U) << "a hello, its reply, and the question or its answer";
+    for (const PeerIdentity& peer : checked) EXPECT_TRUE(peer.generations_seen == own);
+  }
+}
+
 }  // namespace
 }  // namespace jangada::server
