@@ -278,7 +278,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
           .tls = tls.get(),
           .self_check = *self_check,
           .processors = allowance.processors,
-          .on_small_echo = std::bind_front(&NodeServices::OnEcho, services.get())}));
+          .on_steady_echo = std::bind_front(&NodeServices::OnEcho, services.get())}));
 }
 
 void Node::Impl::Reconfigure(const Config& before, const Config& now) {

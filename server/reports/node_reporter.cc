@@ -134,11 +134,15 @@ struct NodeReporter::Impl {
 };
 
 void NodeReporter::Impl::ObserveVitals(int64_t now_ms) {
-  std::vector<NodeId> peers;
+  std::set<NodeId> heard;
   for (const auto& [id, node] : broker.Nodes()) {
     const bool echoes = node.live && node.condition.feature_level >= kEchoFeatureLevel;
-    if (echoes && id != broker.self()) peers.push_back(id);
+    if (echoes && id != broker.self()) heard.insert(id);
   }
+  std::map<NodeId, std::string> racks;
+  const ClusterMetadataPtr metadata = broker.metadata();
+  for (const auto& [id, node] : metadata->nodes) racks[id] = node.rack;
+  const EchoPlan::Peers peers = EchoPlan::Arrange(broker.self(), std::move(racks), heard);
   for (const VitalSigns::Echo& echo : vitals.Observe(now_ms, sampler->CountVitals(), peers)) {
     sampler->SendEcho(echo, [this, echo](int64_t at_ms, int64_t round_trip_us) {
       vitals.OnEcho(at_ms, echo, round_trip_us);

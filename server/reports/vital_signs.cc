@@ -10,7 +10,6 @@ namespace jangada::server {
 namespace {
 
 constexpr int64_t kLeastStepMs = 700;
-constexpr int64_t kLargeEchoEveryMs = 4'500;
 /// A link is forgotten when its peer has been away for so long.
 constexpr int64_t kLinkRememberedMs = 3'600'000;
 /// A larger sync takes long on a sound disk too.
@@ -54,7 +53,7 @@ int32_t LatePercent(const diagnosis::Trend& round_trips, int64_t now_ms) {
 }  // namespace
 
 std::vector<VitalSigns::Echo> VitalSigns::Observe(int64_t now_ms, Counters counters,
-                                                  const std::vector<NodeId>& peers) {
+                                                  const EchoPlan::Peers& peers) {
   const std::lock_guard lock(mutex_);
   if (last_ && now_ms - last_at_ms_ < kLeastStepMs) return {};
   if (last_) {
@@ -66,15 +65,7 @@ std::vector<VitalSigns::Echo> VitalSigns::Observe(int64_t now_ms, Counters count
   last_ = std::move(counters);
   last_at_ms_ = now_ms;
 
-  std::vector<Echo> echoes;
-  for (const NodeId peer : peers) {
-    Link& link = links_[peer];
-    link.heard_at_ms = now_ms;
-    echoes.push_back({peer});
-    if (now_ms - link.large_sent_at_ms < kLargeEchoEveryMs) continue;
-    link.large_sent_at_ms = now_ms;
-    echoes.push_back({peer, /*is_large=*/true});
-  }
+  for (const NodeId peer : peers.heard) links_[peer].heard_at_ms = now_ms;
   std::erase_if(links_, [now_ms](const auto& one) {
     return now_ms - one.second.heard_at_ms > kLinkRememberedMs;
   });
@@ -85,8 +76,31 @@ std::vector<VitalSigns::Echo> VitalSigns::Observe(int64_t now_ms, Counters count
     link.spread_us.Restart();
     link.large_round_trip_us.Restart();
     link.large_lost = 0;
+    link.quick_us.reset();
+    link.large_quick_us.reset();
   }
+  std::vector<Echo> echoes = plan_.Next(now_ms, peers);
+  FillGaps(now_ms, echoes);
   return echoes;
+}
+
+/// A link that gets no echo now counts as quick if it last was. Such a value is never reported, but
+/// a slow link is compared with it: as its own past, and as what is usual elsewhere.
+void VitalSigns::FillGaps(int64_t now_ms, const std::vector<Echo>& echoes) {
+  const bool large_are_due = std::ranges::any_of(echoes, &Echo::is_large);
+  const auto gets = [&echoes](NodeId peer, bool is_large) {
+    return std::ranges::any_of(
+        echoes, [=](const Echo& echo) { return echo.peer == peer && echo.is_large == is_large; });
+  };
+  for (auto& [peer, link] : links_) {
+    if (link.quick_us && !gets(peer, /*is_large=*/false)) {
+      link.round_trip_us.Add(now_ms, *link.quick_us);
+      link.spread_us.Add(now_ms, *link.quick_us);
+    }
+    if (!large_are_due || gets(peer, /*is_large=*/true)) continue;
+    link.large_lost = 0;
+    if (link.large_quick_us) link.large_round_trip_us.Add(now_ms, *link.large_quick_us);
+  }
 }
 
 void VitalSigns::ObserveShards(int64_t now_ms, const Counters& last, const Counters& counters) {
@@ -130,6 +144,10 @@ void VitalSigns::OnEcho(int64_t now_ms, const Echo& echo, int64_t round_trip_us)
   const auto found = links_.find(echo.peer);
   if (found == links_.end() || found->second.heard_at_ms != last_at_ms_) return;
   Link& link = found->second;
+  plan_.OnEcho(now_ms, echo, round_trip_us);
+  std::optional<int64_t>& quick_us = echo.is_large ? link.large_quick_us : link.quick_us;
+  quick_us.reset();
+  if (EchoPlan::IsQuick(echo, round_trip_us)) quick_us = round_trip_us;
   if (!echo.is_large) {
     link.round_trip_us.Add(now_ms, round_trip_us);
     link.spread_us.Add(now_ms, round_trip_us);

@@ -13,6 +13,7 @@
 #include "base/shard_stats.h"
 #include "server/diagnosis/trend.h"
 #include "server/diagnosis/trends.h"
+#include "server/reports/echo_plan.h"
 
 namespace jangada::v1 {
 class NodeReport;
@@ -32,17 +33,12 @@ class VitalSigns {
     uint64_t tcp_segments = 0;  // that the machine has sent
     uint64_t tcp_resent = 0;
   };
-  /// A message that a peer sends back. A large one needs several packets of any size.
-  struct Echo {
-    NodeId peer;
-    bool is_large = false;
-  };
+  using Echo = EchoPlan::Echo;
   /// An echo that takes longer counts as lost.
   static constexpr int64_t kEchoTimeoutUs = 3'000'000;
 
-  /// About once a second. `peers`: those that are heard, and answer echoes. Returns the echoes to
-  /// send now.
-  std::vector<Echo> Observe(int64_t now_ms, Counters counters, const std::vector<NodeId>& peers);
+  /// About once a second. Returns the echoes to send now.
+  std::vector<Echo> Observe(int64_t now_ms, Counters counters, const EchoPlan::Peers& peers);
   void OnEcho(int64_t now_ms, const Echo& echo, int64_t round_trip_us);
 
   void AddTo(v1::NodeReport& report) const;
@@ -56,10 +52,13 @@ class VitalSigns {
     diagnosis::Trend large_round_trip_us{{.window_ms = 22'000, .fewest_samples = 4, .percent = 25}};
     int large_lost = 0;  // in a row
     int64_t large_lost_at_ms = 0;
-    int64_t large_sent_at_ms = 0;
+    // The last round trips, if they were quick.
+    std::optional<int64_t> quick_us;
+    std::optional<int64_t> large_quick_us;
     int64_t heard_at_ms = 0;
   };
 
+  void FillGaps(int64_t now_ms, const std::vector<Echo>& echoes);
   void ObserveShards(int64_t now_ms, const Counters& last, const Counters& counters);
   void ObserveDisk(int64_t now_ms, const Counters& last, const Counters& counters);
   void ObserveNetwork(int64_t now_ms, const Counters& last, const Counters& counters);
@@ -77,6 +76,7 @@ class VitalSigns {
   diagnosis::CounterWindow tcp_segments_{10'000};
   diagnosis::CounterWindow tcp_resent_{10'000};
   std::map<NodeId, Link> links_;
+  EchoPlan plan_;
 };
 
 }  // namespace jangada::server

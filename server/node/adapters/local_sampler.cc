@@ -70,7 +70,7 @@ void LocalSampler::SendEcho(const VitalSigns::Echo& echo, Callback<int64_t, int6
       echo.peer, echo.is_large, VitalSigns::kEchoTimeoutUs,
       [this, echo, sent_us = NowUs(), done = std::move(done)](const Result<Bytes>& answer) mutable {
         const int64_t now_us = NowUs();
-        if (!echo.is_large) context_.on_small_echo({echo.peer, sent_us, now_us, answer.ok()});
+        if (echo.is_steady) context_.on_steady_echo({echo.peer, sent_us, now_us, answer.ok()});
         if (!answer.ok() && answer.error().code != ErrorCode::kTimeout) return;
         done((now_us - began_us_) / 1000,
              answer.ok() ? now_us - sent_us : VitalSigns::kEchoTimeoutUs);

@@ -30,7 +30,7 @@ class LocalSampler final : public NodeSampler {
     const TlsContext* tls;  // null without TLS
     const SelfCheck& self_check;
     size_t processors = 1;
-    std::function<void(const LinkWatch::Echo&)> on_small_echo;  // on any thread
+    std::function<void(const LinkWatch::Echo&)> on_steady_echo;  // on any thread
   };
 
   /// REQUIRES: the node has not begun to look for its cluster.

@@ -1,10 +1,12 @@
 #include "server/node/peers/link_watch.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 
 #include "base/log.h"
 #include "server/cluster/feature_level.h"
+#include "server/reports/echo_plan.h"
 
 namespace jangada::server {
 namespace {
@@ -31,6 +33,7 @@ LinkWatch::LinkWatch(int64_t election_timeout_ms)
 
 void LinkWatch::OnEcho(const Echo& echo) {
   Link& link = links_[echo.peer];
+  link.echoed_us = echo.ended_us;
   if (echo.is_answered) {
     link.answered.push_back(echo);
     const auto round_trip_us = [](const Echo& one) { return one.ended_us - one.sent_us; };
@@ -53,13 +56,15 @@ void LinkWatch::OnStatus(const NodeStatus& status, int64_t now_us) {
 template <class Count>
 uint32_t LinkWatch::Median(Count count) const {
   std::vector<uint32_t> counts;
-  for (const auto& [peer, link] : links_) counts.push_back(static_cast<uint32_t>(count(link)));
+  for (const NodeId peer : measured_)
+    counts.push_back(static_cast<uint32_t>(count(links_.at(peer))));
   std::ranges::sort(counts);
   return counts.empty() ? 0 : counts[(counts.size() - 1) / 2];
 }
 
 void LinkWatch::Update(const std::vector<NodeId>& peers, bool lags, int64_t now_us) {
   Prune(peers, now_us);
+  ChooseMeasured(now_us);
   if (!began_us_) began_us_ = now_us;
   if (now_us - *began_us_ >= (lags ? kLongestCatchUpUs : kLagReportedUs)) has_caught_up_ = true;
   Judge(now_us);
@@ -82,26 +87,44 @@ void LinkWatch::Prune(const std::vector<NodeId>& peers, int64_t now_us) {
   }
 }
 
+/// Links that are down fill up the sample, so that a few that work do not speak for all.
+void LinkWatch::ChooseMeasured(int64_t now_us) {
+  measured_.clear();
+  for (const auto& [peer, link] : links_) measured_.push_back(peer);
+  const auto echoed_us = [this](NodeId peer) { return links_.at(peer).echoed_us; };
+  std::ranges::stable_sort(measured_, std::greater<>(), echoed_us);
+  while (measured_.size() > EchoPlan::kSteadyPeers &&
+         now_us - echoed_us(measured_.back()) > kLinkOutageUs) {
+    measured_.pop_back();
+  }
+}
+
+uint32_t LinkWatch::RecentStalls(const Link& link, int64_t now_us) {
+  const auto is_recent = [now_us](int64_t at_us) { return now_us - at_us <= kSuspectWindowUs; };
+  return static_cast<uint32_t>(std::ranges::count_if(link.stalls_us, is_recent));
+}
+
 bool LinkWatch::IsSuspect(int64_t now_us) const {
   // An older program would hand each leadership back at once.
   if (std::ranges::any_of(links_, [](const auto& one) { return one.second.is_older_program; })) {
     return false;
   }
-  const auto is_recent = [now_us](int64_t at_us) { return now_us - at_us <= kSuspectWindowUs; };
-  const auto recent = [&](const Link& link) {
-    return std::ranges::count_if(link.stalls_us, is_recent);
-  };
-  return Median(recent) >= kSuspectStalls;
+  return Median([now_us](const Link& link) { return RecentStalls(link, now_us); }) >=
+         kSuspectStalls;
 }
 
-bool LinkWatch::IsMajorityBetter(int64_t reported_after_us) const {
+bool LinkWatch::IsMajorityBetter(int64_t reported_after_us, int64_t now_us) const {
   const uint32_t own = Median([](const Link& link) { return link.stalls_us.size(); });
-  const auto better = std::ranges::count_if(links_, [&](const auto& one) {
-    const Link& link = one.second;
-    return link.status_us >= reported_after_us &&
-           link.peer_stalls.value_or(kLinkIsDown) <= own / kStallsFactor;
-  });
-  return 2 * better > std::ssize(links_) + 1;
+  int64_t better = 0;
+  // A sample may hold mostly peers whose own links are bad, and those stalls are theirs.
+  bool stalls_with_a_better_one = false;
+  for (const auto& [peer, link] : links_) {
+    if (link.status_us < reported_after_us) continue;
+    if (link.peer_stalls.value_or(kLinkIsDown) > own / kStallsFactor) continue;
+    ++better;
+    stalls_with_a_better_one |= RecentStalls(link, now_us) >= kSuspectStalls;
+  }
+  return stalls_with_a_better_one && 2 * better > std::ssize(links_) + 1;
 }
 
 void LinkWatch::Judge(int64_t now_us) {
@@ -115,7 +138,7 @@ void LinkWatch::Judge(int64_t now_us) {
   if (!suspect_since_us_) suspect_since_us_ = now_us;
   const int64_t fresh_us = std::max(*suspect_since_us_ + kPeersNoticeUs, now_us - kSuspectWindowUs);
   if (!is_bad_) {
-    if (!IsMajorityBetter(fresh_us)) return;
+    if (!IsMajorityBetter(fresh_us, now_us)) return;
     is_bad_ = true;
     if (now_us - pause_ends_us_ > kProbationUs) pauses_.Reset();
     const int64_t pause_ms = pauses_.NextUs() / 1000;

@@ -1,7 +1,8 @@
 // LinkWatch: decides whether this node's network link is so much worse than the other nodes' that
 // it should lead nothing. Each node counts the stalls of its echoes (server/peer/echo.h), reports
 // the count in its status, and judges only itself. The verdict moves leaderships and never touches
-// a vote, so a wrong one costs some transfers. It keeps a minute of echoes for each member.
+// a vote, so a wrong one costs some transfers. It keeps a minute of echoes for each link, and
+// judges by the links that carry them now: in a large cluster those are a sample.
 // Time is an argument; owned by group 0's shard.
 #pragma once
 
@@ -38,7 +39,7 @@ class LinkWatch {
 
   explicit LinkWatch(int64_t election_timeout_ms);
 
-  /// About once a second for each peer that is heard.
+  /// About once a second for each steady peer (server/reports/echo_plan.h).
   void OnEcho(const Echo& echo);
   void OnStatus(const NodeStatus& status, int64_t now_us);
   /// About once a second. `peers`: the other members. `lags`: some leader says that this node does.
@@ -53,21 +54,26 @@ class LinkWatch {
     std::deque<Echo> answered;
     std::deque<int64_t> stalls_us;  // when each was noticed
     int64_t stall_ends_us = 0;      // an echo that was sent earlier met the same stall
+    int64_t echoed_us = 0;          // when the last echo ended
     int64_t status_us = 0;          // when the peer last reported
     std::optional<uint32_t> peer_stalls;
     bool is_older_program = false;
   };
 
   void Prune(const std::vector<NodeId>& peers, int64_t now_us);
-  /// The lower median over the links: a leader needs only the better half of its followers.
+  void ChooseMeasured(int64_t now_us);
+  /// The lower median over the measured links: a leader needs only the better half of its
+  /// followers.
   template <class Count>
   uint32_t Median(Count count) const;
+  static uint32_t RecentStalls(const Link& link, int64_t now_us);
   bool IsSuspect(int64_t now_us) const;
-  bool IsMajorityBetter(int64_t reported_after_us) const;
+  bool IsMajorityBetter(int64_t reported_after_us, int64_t now_us) const;
   void Judge(int64_t now_us);
 
   const int64_t stall_us_;
   std::map<NodeId, Link> links_;
+  std::vector<NodeId> measured_;  // of links_, as of the last Update
   std::optional<int64_t> began_us_;
   bool has_caught_up_ = false;
   std::optional<int64_t> suspect_since_us_;

@@ -55,7 +55,7 @@ class SlownessTest : public ::testing::Test {
     counters.tcp_segments += 1'000;
     counters.tcp_resent += machine.resent;
     const std::vector<NodeId> peers = {NodeId(id % 3 + 1), NodeId((id + 1) % 3 + 1)};
-    for (const VitalSigns::Echo& echo : machine.signs.Observe(now_ms_, counters, peers)) {
+    for (const VitalSigns::Echo& echo : machine.signs.Observe(now_ms_, counters, {peers, peers})) {
       const bool is_hit = id == 3 || echo.peer == NodeId(3);
       machine.signs.OnEcho(now_ms_, echo, is_hit ? node_3_us_(echo.is_large) : others_us_);
     }

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <functional>
 #include <set>
 
@@ -45,7 +46,8 @@ class LinkWatchTest : public ::testing::Test {
       if (peer == id) continue;
       peers.emplace_back(peer);
       const int64_t took_us = round_trip_us_(id, peer);
-      watch.OnEcho({NodeId(peer), now_us - took_us, now_us, took_us < kLostUs});
+      if (is_steady_(id, peer))
+        watch.OnEcho({NodeId(peer), now_us - took_us, now_us, took_us < kLostUs});
       NodeStatus status;
       status.from = NodeId(peer);
       status.condition.feature_level = kBadLinkFeatureLevel - (peer == older_ ? 1 : 0);
@@ -80,6 +82,7 @@ class LinkWatchTest : public ::testing::Test {
   int older_ = 0;
   int lagging_ = 0;
   std::function<int64_t(int, int)> round_trip_us_;
+  std::function<bool(int, int)> is_steady_ = [](int, int) { return true; };
   std::map<int, LinkWatch> watches_;
 };
 
@@ -120,6 +123,22 @@ TEST_F(LinkWatchTest, OnlyAMinorityCanBeBad) {
   EXPECT_EQ(Run(100), (Ids{4, 5}));
   LoseAt({3, 4, 5});
   EXPECT_EQ(Run(100), (Ids{4, 5}));
+}
+
+TEST_F(LinkWatchTest, AmongThirtyFourPeersShowABadLinkAsSoon) {
+  is_steady_ = [](int from, int to) { return (from - to) % 6 == 0; };
+  Start(30);
+  LoseAt({3});
+  EXPECT_EQ(Run(10), Ids{3});
+  LoseAt({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
+  EXPECT_EQ(Run(80), (Ids{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}));
+}
+
+TEST_F(LinkWatchTest, ANodeIsNotBadBecauseMostOfItsSampleIs) {
+  is_steady_ = [](int from, int to) { return std::abs(from - to) <= 2; };
+  Start(30);
+  LoseAt({9, 11, 12});
+  EXPECT_EQ(Run(100), (Ids{9, 11, 12}));
 }
 
 TEST_F(LinkWatchTest, ALongElectionTimeoutHidesNoLoss) {
