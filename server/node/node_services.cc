@@ -296,10 +296,10 @@ void NodeServices::OnLeadership(GroupId group, const raft::RoleChange& change, b
   }
 }
 
-void NodeServices::OnServing(GroupId group, raft::Term term, bool serves) {
-  controller_shard().Post([this, group, term, serves] {
+void NodeServices::OnServing(GroupId group, raft::Term, bool serves) {
+  controller_shard().Post([this, group, serves] {
     if (controller_services_) controller_services_->reconciler().OnLeadership(group, serves);
-    if (serves) publisher_->OnReadyToLead({.group = group, .leader = config_.self(), .term = term});
+    if (serves) publisher_->OnReadyToLead(group);
   });
 }
 
@@ -307,7 +307,7 @@ void NodeServices::OnLagging(GroupId group, raft::Term term, const std::vector<N
   if (group == kControllerGroup) return;  // clients ask for the lag of partitions only
   const LeaderHint hint{.group = group, .leader = config_.self(), .term = term, .lagging = nodes};
   leaders_.Learn(hint);
-  controller_shard().Post([this, hint] { publisher_->OnLagging(hint); });
+  controller_shard().Post([this, group] { publisher_->OnLagging(group); });
 }
 
 void NodeServices::OnRoleChange(GroupId, const raft::RoleChange& change, bool ready) {
@@ -316,7 +316,7 @@ void NodeServices::OnRoleChange(GroupId, const raft::RoleChange& change, bool re
       .group = kControllerGroup, .leader = config_.self(), .term = change.term};
   if (ready) {
     leaders_.Learn(self_leads);
-    publisher_->OnReadyToLead(self_leads);
+    publisher_->OnReadyToLead(kControllerGroup);
   } else if (change.leader && *change.leader != config_.self()) {
     leaders_.Learn(LeaderHint{kControllerGroup, *change.leader, change.term});
   } else if (const auto known = leaders_.Find(kControllerGroup)) {

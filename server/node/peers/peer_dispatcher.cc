@@ -180,7 +180,10 @@ void PeerDispatcher::OnForeignCaller(const PeerIdentity& caller,
 }
 
 void PeerDispatcher::OnPeerAdmitted(const PeerIdentity& peer) {
-  replicas_->controller_host().shard().Post([this, peer] { hooks_.on_admitted(peer); });
+  replicas_->controller_host().shard().Post([this, peer] {
+    publisher_->OnPeerAdmitted(peer.node);
+    hooks_.on_admitted(peer);
+  });
 }
 
 }  // namespace jangada::server

@@ -1,5 +1,6 @@
 #include "server/node/peers/status_publisher.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/log.h"
@@ -14,6 +15,7 @@ StatusPublisher::StatusPublisher(const Context& context, std::function<void()> o
 void StatusPublisher::Start() {
   stopped_ = false;
   Round();
+  ArmBeat();
 }
 
 void StatusPublisher::Stop() { stopped_ = true; }
@@ -22,20 +24,25 @@ void StatusPublisher::OnInCluster() {
   if (stopped_) return;
   lone_rounds_left_ = kLoneRounds;
   first_rounds_left_ = kFirstRounds;
-  rounds_since_full_ = kFullEveryRounds;
+  informed_.clear();
   context_.executor.Cancel(round_timer_);
   Round();
 }
 
-void StatusPublisher::OnReadyToLead(const LeaderHint& hint) {
+void StatusPublisher::OnReadyToLead(GroupId group) {
   if (stopped_) return;
-  news_.push_back(hint);
-  if (news_.size() == 1) context_.executor.After(kGatherUs, [this] { TellNews(); });
+  news_.insert(group);
+  if (std::exchange(is_gathering_, true)) return;
+  context_.executor.After(kGatherUs, [this] {
+    is_gathering_ = false;
+    if (!stopped_) TellEveryoneNow();
+  });
 }
 
 void StatusPublisher::SetDraining(bool draining) {
   draining_ = draining;
-  TellEveryone(Full());
+  informed_.clear();
+  TellEveryoneNow();
   on_round_();
 }
 
@@ -56,22 +63,62 @@ void StatusPublisher::TellAll(NodeId to) {
 void StatusPublisher::Round() {
   if (stopped_) return;
   const storage::LogStore::Usage usage = context_.store.usage();
+  const auto fitness = Fitness();
   LogRoom(usage);
   LogStall(usage);
   UpdateLinks();
-  // A list of all that is led is long, and nearly always the same.
-  const uint64_t changes = context_.leaders.changes();
-  const bool full = changes != told_changes_ || ++rounds_since_full_ >= kFullEveryRounds;
-  if (full) {
-    told_changes_ = changes;
-    rounds_since_full_ = 0;
-  }
-  // The lag first: of a group that changed hands since, the newer term stands in the other news.
-  if (!full) news_.insert(news_.begin(), lag_news_.begin(), lag_news_.end());
-  lag_news_.clear();
-  TellEveryone(full ? Full() : News());
+  // The others must know that this node is unfit before it hands over, or they would hand back.
+  if (first_rounds_left_ > 0 || Fitness() != fitness) TellEveryoneNow();
   on_round_();
   round_timer_ = context_.executor.After(NextPauseUs(), [this] { Round(); });
+}
+
+std::tuple<bool, bool, bool> StatusPublisher::Fitness() const {
+  return {had_room_, stalled_since_us_.has_value(), links_.is_bad()};
+}
+
+/// On one grid with the batched heartbeats, so that a peer gets both in one packet.
+void StatusPublisher::ArmBeat() {
+  context_.executor.After(kRoundUs - context_.executor.NowUs() % kRoundUs, [this] { Beat(); });
+}
+
+void StatusPublisher::Beat() {
+  if (stopped_) return;
+  LookForEndedLeaderships();
+  const size_t repeat_seconds =
+      std::clamp(told_.size() * informed_.size() / kRepeatedHintsPerSecond, kShortestRepeatSeconds,
+                 kLongestRepeatSeconds);
+  if (++seconds_since_repeat_ >= repeat_seconds) {
+    seconds_since_repeat_ = 0;
+    informed_.clear();
+  }
+  TellEveryone();
+  ArmBeat();
+}
+
+void StatusPublisher::LookForEndedLeaderships() {
+  const uint64_t changes = context_.leaders.changes();
+  if (std::exchange(seen_changes_, changes) == changes) return;
+  std::vector<GroupId> ended;
+  for (const GroupId group : told_) {
+    const std::optional<LeaderHint> hint = context_.leaders.Find(group);
+    if (!hint || hint->leader != context_.self) ended.push_back(group);
+  }
+  if (ended.empty()) return;
+  for (const GroupId group : ended) told_.erase(group);
+  context_.executor.After(kSuccessorUs, [this, ended = std::move(ended)] {
+    const auto lacks_successor = [this](GroupId group) { return LacksSuccessor(group); };
+    if (stopped_ || std::ranges::none_of(ended, lacks_successor)) return;
+    informed_.clear();  // only the whole list can say that a group is no longer on it
+    TellEveryoneNow();
+  });
+}
+
+bool StatusPublisher::LacksSuccessor(GroupId group) const {
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
+  const bool is_deleted = group != kControllerGroup && group.value() < metadata->next_group &&
+                          metadata->FindGroup(group) == nullptr;
+  return !is_deleted && !context_.leaders.Find(group);
 }
 
 int64_t StatusPublisher::NextPauseUs() {
@@ -131,15 +178,17 @@ void StatusPublisher::LogStall(const storage::LogStore::Usage& usage) {
   }
 }
 
-void StatusPublisher::TellNews() {
-  if (stopped_) return;
-  TellEveryone(News());
-}
-
 NodeStatus StatusPublisher::News() {
+  std::vector<LeaderHint> led;
+  for (const GroupId group : std::exchange(news_, {})) {
+    std::optional<LeaderHint> hint = context_.leaders.Find(group);
+    if (!hint || hint->leader != context_.self) continue;
+    told_.insert(group);
+    led.push_back(*std::move(hint));
+  }
   return {.from = context_.self,
           .full = false,
-          .leaders = std::exchange(news_, {}),
+          .leaders = std::move(led),
           .condition = Condition(),
           .generation = Generation(),
           .unheard = Unheard()};
@@ -168,10 +217,12 @@ NodeCondition StatusPublisher::Condition() const {
   return condition;
 }
 
-NodeStatus StatusPublisher::Full() const {
+NodeStatus StatusPublisher::Full() {
+  std::vector<LeaderHint> led = context_.leaders.LedBy(context_.self);
+  for (const LeaderHint& hint : led) told_.insert(hint.group);
   return {.from = context_.self,
           .full = true,
-          .leaders = context_.leaders.LedBy(context_.self),
+          .leaders = std::move(led),
           .condition = Condition(),
           .generation = Generation(),
           .unheard = Unheard()};
@@ -194,11 +245,24 @@ void StatusPublisher::Tell(NodeId to, const NodeStatus& status) {
   context_.transport.SendStatus(to, wants_no_leadership);
 }
 
-void StatusPublisher::TellEveryone(const NodeStatus& status) {
+void StatusPublisher::TellEveryone() {
   const ClusterMetadataPtr metadata = context_.metadata.Get();
+  std::erase_if(informed_, [&metadata](NodeId id) { return !metadata->nodes.contains(id); });
+  const NodeStatus news = News();
+  std::optional<NodeStatus> full;
   for (const auto& [id, node] : metadata->nodes) {
-    if (id != context_.self) Tell(id, status);
+    if (id == context_.self) continue;
+    if (!informed_.insert(id).second) {
+      Tell(id, news);
+      continue;
+    }
+    if (!full) full = Full();
+    Tell(id, *full);
   }
+}
+
+void StatusPublisher::TellEveryoneNow() {
+  TellEveryone();
   context_.transport.Flush();
 }
 

@@ -1,7 +1,10 @@
 // StatusPublisher: tells every other node how this one is, every second, which the others take as a
-// sign of life; and what it leads: at once when that changed, within the second when other
-// followers lag, and in full in the second after a change of leaders anywhere, to whoever was just
-// reached, and every ten seconds, should news have been lost.
+// sign of life; and what changed in what it leads: a new leadership at once, and within the second
+// that other followers lag. A leadership that ends is not told, since its successor's news replaces
+// it. The whole list goes only
+// - to a node that may have missed news: it is new, or a connection with it is;
+// - to all when a leadership has ended without a successor, or a drain begins or ends;
+// - to all now and then, should news have been lost otherwise.
 // A node that has just come tells more often: it is not to wait a second to be counted among the
 // living, and another to be found ready.
 // Owned by group 0's shard.
@@ -11,6 +14,7 @@
 #include <functional>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <vector>
 
 #include "base/executor.h"
@@ -50,15 +54,17 @@ class StatusPublisher {
   /// This node sees itself in the cluster for the first time: the others hear of it at once.
   void OnInCluster();
   /// This node became the ready leader of a group: the others hear of it within kGatherUs.
-  void OnReadyToLead(const LeaderHint& hint);
-  /// Other followers lag of a group that this node leads: the others hear of it in the next round.
-  void OnLagging(const LeaderHint& hint) { lag_news_.push_back(hint); }
+  void OnReadyToLead(GroupId group);
+  /// Other followers lag of a group that this node leads: the others hear of it within a second.
+  void OnLagging(GroupId group) { news_.insert(group); }
   /// A node that is drained, or being stopped, wants no leaderships.
   void SetDraining(bool draining);
   /// A replica of this node, group 0's included, that was found damaged.
   void OnRepair(GroupId group, RepairEvent event);
   /// A node was reached (again): it hears everything now.
   void TellAll(NodeId to);
+  /// A node has connected. If it took this one for dead, it has forgotten what this one leads.
+  void OnPeerAdmitted(NodeId peer) { informed_.erase(peer); }
   CatchUpNotice& catch_up() { return catch_up_; }
   LinkWatch& links() { return links_; }
 
@@ -73,7 +79,13 @@ class StatusPublisher {
 
  private:
   static constexpr int64_t kRoundUs = 1'000'000;
-  static constexpr int kFullEveryRounds = 10;
+  /// The whole list is repeated as often as this rate allows, to all peers together, but within
+  /// these bounds.
+  static constexpr size_t kRepeatedHintsPerSecond = 50;
+  static constexpr size_t kShortestRepeatSeconds = 10;
+  static constexpr size_t kLongestRepeatSeconds = 300;
+  /// After a handover the successor's news comes within this time.
+  static constexpr int64_t kSuccessorUs = 250'000;
   /// The first rounds of a node in its cluster. Longer than its leaders' heartbeats, so that
   /// between two of them it has heard what it lacks.
   static constexpr int64_t kFirstRoundUs = 250'000;
@@ -84,7 +96,15 @@ class StatusPublisher {
   /// After a failover many groups change hands in one moment: they leave in one message.
   static constexpr int64_t kGatherUs = 3'000;
 
+  /// Looks at this node, once a second and at first more often.
   void Round();
+  /// Tells the others, at each whole second of the clock.
+  void Beat();
+  void ArmBeat();
+  void LookForEndedLeaderships();
+  bool LacksSuccessor(GroupId group) const;
+  /// What decides whether this node wants to lead, as of the last round.
+  std::tuple<bool, bool, bool> Fitness() const;
   int64_t NextPauseUs();
   void UpdateLinks();
   void LogRoom(const storage::LogStore::Usage& usage);
@@ -92,23 +112,27 @@ class StatusPublisher {
   void LogStall(const storage::LogStore::Usage& usage);
   /// For how long the disk has not finished a write, once that is too long; else 0.
   int64_t StalledMs(const storage::LogStore::Usage& usage) const;
-  void TellNews();
   NodeStatus News();
-  NodeStatus Full() const;
+  NodeStatus Full();
   FolderGeneration Generation() const;
   std::vector<NodeId> Unheard() const;
   void Tell(NodeId to, const NodeStatus& status);
-  void TellEveryone(const NodeStatus& status);
+  /// The news to those that are informed, and everything to the others. It leaves at the end of the
+  /// turn.
+  void TellEveryone();
+  void TellEveryoneNow();
 
   const Context context_;
   const std::function<void()> on_round_;
-  std::vector<LeaderHint> news_;
-  std::vector<LeaderHint> lag_news_;  // since the last round; at most one a second of each group
-  uint64_t told_changes_ = 0;         // of the leader table, when it was told in full last
-  int rounds_since_full_ = kFullEveryRounds;
+  std::set<GroupId> news_;     // to be told, if this node still leads them by then
+  std::set<GroupId> told_;     // which the others may believe that this node leads
+  std::set<NodeId> informed_;  // the members that have had the whole list, and all news since
+  uint64_t seen_changes_ = 0;  // of the leader table, when told_ was last compared with it
+  size_t seconds_since_repeat_ = 0;
   int lone_rounds_left_ = 0;
   int first_rounds_left_ = 0;
   Executor::TimerId round_timer_ = 0;
+  bool is_gathering_ = false;  // a timer will tell the news
   bool draining_ = false;
   CatchUpNotice catch_up_;
   LinkWatch links_{context_.election_timeout_ms};
