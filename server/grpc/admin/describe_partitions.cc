@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/unary_call.h"
+#include "server/grpc/forwarding/partition_views.h"
 #include "server/reports/partition_health.h"
 
 namespace jangada::server::grpc_api {
@@ -80,22 +82,20 @@ void Describe(UnaryCall* call, const std::vector<TopicPartition>& wanted, int64_
         }
         call->Answer();
       });
-  for (size_t i = 0; i < wanted.size(); ++i) {
-    shared.forwarding.DescribePartition(
-        wanted[i], scope,
-        [&shared, scope, where = wanted[i], latch,
-         view = &(*views)[i]](Result<PartitionView> answer) {
-          auto finish = [latch, view](PartitionView last) {
-            *view = std::move(last);
-            latch->Done();
-          };
-          if (!answer.ok()) return finish(ViewFromMetadata(where, shared.broker));
-          // The node of another leader has waited for the followers itself.
-          if (answer->leader != shared.broker.self()) return finish(*std::move(answer));
-          AwaitFollowers(shared.broker, *std::move(answer),
-                         std::min(kAwaitFollowersUs, scope.MicrosLeft() / 2), std::move(finish));
-        });
-  }
+  PartitionViews::Collect(
+      shared.forwarding, wanted, scope,
+      [&broker = shared.broker, scope, latch, views](size_t place, const TopicPartition& where,
+                                                     std::optional<PartitionView> answer) {
+        auto finish = [latch, view = &(*views)[place]](PartitionView last) {
+          *view = std::move(last);
+          latch->Done();
+        };
+        if (!answer) return finish(ViewFromMetadata(where, broker));
+        // The node of another leader has waited for the followers itself.
+        if (answer->leader != broker.self()) return finish(*std::move(answer));
+        AwaitFollowers(broker, *std::move(answer),
+                       std::min(kAwaitFollowersUs, scope.MicrosLeft() / 2), std::move(finish));
+      });
 }
 
 }  // namespace

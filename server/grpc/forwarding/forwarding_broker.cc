@@ -293,20 +293,6 @@ void ForwardingBroker::ListEndsOf(const TopicPartition& where, const CallScope& 
              });
 }
 
-void ForwardingBroker::DescribePartition(const TopicPartition& where, const CallScope& scope,
-                                         Callback<Result<PartitionView>> done) {
-  const auto attempt = [this, where, scope](Callback<Result<PartitionView>> attempted) {
-    auto described = [attempted = std::move(attempted)](Result<PartitionView> view) mutable {
-      if (!view.ok() || view->from_leader) return attempted(std::move(view));
-      attempted(Error{ErrorCode::kNotLeader, "No leader of the partition answered."});
-    };
-    const auto leader = RemoteLeader(where, scope);
-    if (leader == nullptr) return broker_.DescribePartition(where, std::move(described));
-    remote::DescribePartition(leader, where, OneAttempt(scope), std::move(described));
-  };
-  RetryRead(scope, attempt, std::move(done));
-}
-
 void ForwardingBroker::DeleteRecords(const TopicPartition& where, int64_t offset,
                                      const CallScope& scope, Callback<Result<int64_t>> done) {
   const auto attempt = [this, where, offset, scope](Callback<Result<int64_t>> attempted) {

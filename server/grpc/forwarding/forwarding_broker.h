@@ -74,9 +74,6 @@ class ForwardingBroker {
   using EndsAnswer = std::function<void(const TopicPartition&, const Result<PartitionEnds>&)>;
   void ListEnds(const std::vector<TopicPartition>& partitions, const CallScope& scope,
                 const EndsAnswer& answer);
-  /// A view that no leader gave counts as kNotLeader.
-  void DescribePartition(const TopicPartition& where, const CallScope& scope,
-                         Callback<Result<PartitionView>> done);
   void DeleteRecords(const TopicPartition& where, int64_t offset, const CallScope& scope,
                      Callback<Result<int64_t>> done);
   /// Answers the clean point.
@@ -103,6 +100,7 @@ class ForwardingBroker {
 
  private:
   friend class MirrorLeaders;
+  friend class PartitionViews;
   friend class ProduceQueue;
   friend class QueueLeaders;
 

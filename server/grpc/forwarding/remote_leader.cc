@@ -162,21 +162,6 @@ void ListEnds(const std::shared_ptr<Peer>& leader, const std::vector<TopicPartit
       });
 }
 
-void DescribePartition(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
-                       const CallScope& scope, Callback<Result<PartitionView>> done) {
-  v1::DescribePartitionsRequest forwarded;
-  auto* partition = forwarded.add_partitions();
-  partition->set_topic(where.topic);
-  partition->set_partition(where.partition);
-  Forward<AdminAsync, v1::DescribePartitionsRequest, v1::DescribePartitionsResponse>(
-      leader, leader->admin.async(), &AdminAsync::DescribePartitions, std::move(forwarded), scope,
-      [done = std::move(done)](Result<v1::DescribePartitionsResponse> response) mutable {
-        if (!response.ok()) return done(response.error());
-        done(response->partitions_size() == 1 ? FromProto(response->partitions(0))
-                                              : PartitionView());
-      });
-}
-
 void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& where, int64_t offset,
                    const CallScope& scope, Callback<Result<int64_t>> done) {
   v1::DeleteRecordsRequest forwarded;

@@ -26,8 +26,6 @@ void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where
 /// Answers the earliest and the latest offset of each partition in turn.
 void ListEnds(const std::shared_ptr<Peer>& leader, const std::vector<TopicPartition>& partitions,
               const CallScope& scope, Callback<std::vector<Result<ListedOffset>>> done);
-void DescribePartition(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
-                       const CallScope& scope, Callback<Result<PartitionView>> done);
 void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& where, int64_t offset,
                    const CallScope& scope, Callback<Result<int64_t>> done);
 void Compact(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
