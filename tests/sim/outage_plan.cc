@@ -9,11 +9,20 @@
 namespace jangada::sim {
 namespace {
 
-/// Seven to nine nodes in three racks. Their outage may last for minutes of virtual time, so they
-/// have slow heartbeats, few clients and a short phase of passing faults.
+/// Large worlds are costly, so none is among the first seeds, which the tests run at every change.
+constexpr uint64_t kFirstLargeSeed = 200;
+
+int NodesInRacks(Random& random, uint64_t seed) {
+  const uint64_t few = random.Between(7, 9);
+  const bool is_large = seed >= kFirstLargeSeed && random.Chance(1, 3);
+  return static_cast<int>(is_large ? random.Between(9, 15) : few);
+}
+
+/// Seven to fifteen nodes in three racks. Their outage may last for minutes of virtual time, so
+/// they have slow heartbeats, few clients and a short phase of passing faults.
 void MakeRackWorld(Random& random, Swarm* swarm) {
   swarm->outage.racks = 3;
-  swarm->nodes = swarm->seed_nodes = static_cast<int>(random.Between(7, 9));
+  swarm->nodes = swarm->seed_nodes = NodesInRacks(random, swarm->seed);
   swarm->replaced = 0;
   swarm->shards = 1;
   swarm->drift_ppm.resize(static_cast<size_t>(swarm->nodes));
