@@ -12,6 +12,8 @@
 #                                                  or an upgrade from older programs, beside planned moves of its leader
 #   scripts/measure.sh partitions [--per-topic N]  creation, idle, memory, rolling restart and failover with 10,000
 #                                                  partitions against 1,000; exits with 1 if one grows too fast
+#   scripts/measure.sh nodes [--against FOLDER]    30 nodes: an idle node's bytes and CPU, the bytes for a new leader, a
+#                                                  balance; with --only life they grow, lose racks and shrink under a writer
 #   scripts/measure.sh throughput                  MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
 #   scripts/measure.sh compaction [--against-kafka]  time, CPU and memory of a pass over 10 million updates
@@ -34,7 +36,7 @@ what="${1:-}"
 shift || true
 case "$what" in
   failover | start | dev | steadiness | rolling) ;;
-  partitions | throughput | compaction | tls | bucket | page-cache | mirror | burden | cores) ;;
+  partitions | nodes | throughput | compaction | tls | bucket | page-cache | mirror | burden | cores) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
