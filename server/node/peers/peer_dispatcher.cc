@@ -81,6 +81,7 @@ void PeerDispatcher::OnPeerStatus(const NodeStatus& status) {
   leaders_.Learn(status);
   WithControllerServices([this, status](ControllerServices& controller_services) {
     const int64_t now_us = replicas_->controller_host().shard().NowUs();
+    publisher_->OnStatus(status);
     publisher_->catch_up().OnStatus(status);
     publisher_->links().OnStatus(status, now_us);
     controller_services.liveness().OnStatus(status, now_us);

@@ -39,6 +39,18 @@ void StatusPublisher::OnReadyToLead(GroupId group) {
   });
 }
 
+void StatusPublisher::OnStatus(const NodeStatus& status) {
+  std::vector<NodeId> missed = status.unheard;
+  if (!missed.empty()) {
+    for (const NodeId node : Unheard()) std::erase(missed, node);
+  }
+  if (missed.empty()) {
+    missed_by_.erase(status.from);
+  } else if (std::exchange(missed_by_[status.from], missed) != missed) {
+    informed_.erase(status.from);
+  }
+}
+
 void StatusPublisher::SetDraining(bool draining) {
   draining_ = draining;
   informed_.clear();
@@ -106,6 +118,7 @@ void StatusPublisher::LookForEndedLeaderships() {
   }
   if (ended.empty()) return;
   for (const GroupId group : ended) told_.erase(group);
+  for (const auto& [peer, missed] : missed_by_) informed_.erase(peer);
   context_.executor.After(kSuccessorUs, [this, ended = std::move(ended)] {
     const auto lacks_successor = [this](GroupId group) { return LacksSuccessor(group); };
     if (stopped_ || std::ranges::none_of(ended, lacks_successor)) return;
@@ -248,6 +261,8 @@ void StatusPublisher::Tell(NodeId to, const NodeStatus& status) {
 void StatusPublisher::TellEveryone() {
   const ClusterMetadataPtr metadata = context_.metadata.Get();
   std::erase_if(informed_, [&metadata](NodeId id) { return !metadata->nodes.contains(id); });
+  std::erase_if(missed_by_,
+                [&metadata](const auto& peer) { return !metadata->nodes.contains(peer.first); });
   const NodeStatus news = News();
   std::optional<NodeStatus> full;
   for (const auto& [id, node] : metadata->nodes) {

@@ -3,6 +3,7 @@
 // that other followers lag. A leadership that ends is not told, since its successor's news replaces
 // it. The whole list goes only
 // - to a node that may have missed news: it is new, or a connection with it is;
+// - to a node that does not hear some other node, and so may miss a successor's news;
 // - to all when a leadership has ended without a successor, or a drain begins or ends;
 // - to all now and then, should news have been lost otherwise.
 // A node that has just come tells more often: it is not to wait a second to be counted among the
@@ -12,6 +13,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <tuple>
@@ -65,6 +67,8 @@ class StatusPublisher {
   void TellAll(NodeId to);
   /// A node has connected. If it took this one for dead, it has forgotten what this one leads.
   void OnPeerAdmitted(NodeId peer) { informed_.erase(peer); }
+  /// Notes which nodes the sender does not hear.
+  void OnStatus(const NodeStatus& status);
   CatchUpNotice& catch_up() { return catch_up_; }
   LinkWatch& links() { return links_; }
 
@@ -127,6 +131,8 @@ class StatusPublisher {
   std::set<GroupId> news_;     // to be told, if this node still leads them by then
   std::set<GroupId> told_;     // which the others may believe that this node leads
   std::set<NodeId> informed_;  // the members that have had the whole list, and all news since
+  std::map<NodeId, std::vector<NodeId>>
+      missed_by_;              // peers, and whom they miss that this node hears
   uint64_t seen_changes_ = 0;  // of the leader table, when told_ was last compared with it
   size_t seconds_since_repeat_ = 0;
   int lone_rounds_left_ = 0;

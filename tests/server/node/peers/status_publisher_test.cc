@@ -108,6 +108,22 @@ TEST_F(StatusPublisherTest, ALeadershipThatEndsWithoutASuccessorIsTakenBackOnce)
   EXPECT_EQ(HintsIn(10), 0U);
 }
 
+TEST_F(StatusPublisherTest, APeerThatDoesNotHearTheSuccessorStopsNamingThisNode) {
+  constexpr NodeId kSuccessor{3};
+  const NodeStatus deaf{.from = kPeer, .leaders = {}, .condition = {}, .unheard = {kSuccessor}};
+  leaders_.Learn(LeaderHint{kOne, kSuccessor, 2});
+  HintsIn(2);
+  publisher_.OnStatus(deaf);
+  EXPECT_EQ(HintsIn(2), kLed - 1) << "the peer noticed the cut after the handover";
+  EXPECT_FALSE(peers_.tables[kPeer].Find(kOne));
+
+  publisher_.OnStatus(deaf);
+  EXPECT_EQ(HintsIn(2), 0U);
+  leaders_.Learn(LeaderHint{GroupId(8), kSuccessor, 2});
+  EXPECT_EQ(HintsIn(2), kLed - 2);
+  EXPECT_FALSE(peers_.tables[kPeer].Find(GroupId(8)));
+}
+
 TEST_F(StatusPublisherTest, ADeletedPartitionNeedsNoSuccessor) {
   const GroupId deleted(cluster_.next_group++);
   Lead(deleted, 1);
