@@ -41,4 +41,6 @@ case " $* " in
   *" --list "*) ;;
   *) [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server objects_tests ;;
 esac
+# conda's kcat takes no other librdkafka than its own, so the system's tools come first where it has them.
+[[ ! -x /usr/bin/kcat ]] || JANGADA_LIBRARIES=debian find_tools
 exec python3 "$ROOT/tests/interop/interop.py" "$@"

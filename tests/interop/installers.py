@@ -76,7 +76,7 @@ class Kcat(Client):
     def install(self):
         super().install()
         said = self.run("kcat", "-V")
-        self.version = re.search(r"Version ([0-9.]+)", said).group(1)
+        self.version = re.search(r"Version ([0-9a-f.]+)", said).group(1)
         self.words = [self.source() / "client.sh"]
 
 
