@@ -1,6 +1,7 @@
 """The installed Python client at a closed node."""
 
 import os
+import textwrap
 import time
 import unittest
 import unittest.mock
@@ -81,6 +82,23 @@ class SecurityTest(unittest.TestCase):
             self.assertEqual(self.client(tls_dir=folder).whoami(), ADMIN)
             self.assertEqual(self.client(tls_ca=folder / "ca.crt", user="alice",
                                          password_file=folder / self.alice.password_file.name).whoami(), "User:alice")
+
+    def test_pem_files_mean_the_same_however_they_were_saved(self) -> None:
+        files = {file.name: file.read_text() for file in self.cluster.admin.tls_dir.iterdir()}
+        savings = {"indented": lambda text: textwrap.indent(text, "    ").encode(),
+                   "on one line": lambda text: text.replace("\n", " ").encode(),
+                   "without line ends": lambda text: text.replace("\n", "").encode(),
+                   "with CR": lambda text: text.replace("\n", "\r").encode(),
+                   "joined": lambda text: (text.strip() + files["tls.key"]).encode(),
+                   "UTF-16 without a mark": lambda text: text.encode("utf-16-le")}
+        for how, save in savings.items():
+            with self.subTest(how):
+                (folder := self.cluster.folder / how).mkdir()
+                for name, text in files.items():
+                    (folder / name).write_bytes(save(text))
+                self.assertEqual(self.client(tls_dir=folder).whoami(), ADMIN)
+        (cut := self.cluster.folder / "cut.crt").write_text(files["ca.crt"] + files["ca.crt"][:100])
+        self.assertRaisesRegex(ValueError, "tls_ca must name", self.client, tls_ca=cut)
 
     def test_each_refusal_says_what_to_do(self) -> None:
         ca = self.cluster.ca_file

@@ -5,6 +5,7 @@ import contextlib
 import ipaddress
 import os
 import pathlib
+import re
 import socket
 import ssl
 import tempfile
@@ -16,6 +17,7 @@ from ._errors import JangadaError
 
 PROBE_SECONDS = 1.0
 _PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"  # HTTP/2's, and an empty SETTINGS frame
+_PEM_BLOCK = re.compile(rb"-----BEGIN ([^-]*)-----(.*?)(?:(-----END \1-----)|\Z)", re.DOTALL)
 # OpenSSL's X509_V_ERR_... codes.
 _OUTSIDE_DATES = {9: "is not valid yet; check the clocks", 10: "has expired; renew it"}
 _UNKNOWN_AUTHORITY = {2, 7, 18, 19, 20}
@@ -26,15 +28,19 @@ def without_mark(data: bytes) -> bytes:
     """A text file as UTF-8 without byte-order marks, which editors on Windows write; joined files have several."""
     if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
         data = data.decode("utf-16").encode()
+    elif len(data) >= 4 and (data[0] == data[2] == 0) != (data[1] == data[3] == 0):  # UTF-16 without a mark
+        data = data.decode("utf-16-le" if data[0] else "utf-16-be").encode()
     return data.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
 
 
 def _read(path: str) -> bytes:
-    return without_mark(pathlib.Path(path).read_bytes())
+    """The file's PEM blocks as OpenSSL reads them, whatever blanks and line ends it has. base/x509.cc does the same."""
+    blocks = _PEM_BLOCK.findall(without_mark(pathlib.Path(path).read_bytes()))
+    return b"".join(b"\n".join([b"-----BEGIN %s-----" % label, *body.split(), end, b""]) for label, body, end in blocks)
 
 
 @contextlib.contextmanager
-def _unmarked(path: str) -> Iterator[str]:
+def _normalized(path: str) -> Iterator[str]:
     """The ssl module takes only paths. Where the system allows it, the copy of a key stays in memory."""
     if (data := _read(path)) == pathlib.Path(path).read_bytes():
         yield path
@@ -52,7 +58,7 @@ def trust(context: ssl.SSLContext, ca: str | None, argument: str) -> None:
     """The authorities of this file, or else the system's."""
     try:
         if ca:
-            with _unmarked(ca) as authorities:
+            with _normalized(ca) as authorities:
                 context.load_verify_locations(authorities)
         else:
             context.load_default_certs()
@@ -85,7 +91,7 @@ class Tls:
         if cert:
             try:
                 key = key or (cert if b"PRIVATE KEY" in _read(cert) else str(pathlib.Path(cert).with_suffix(".key")))
-                with _unmarked(cert) as chain, _unmarked(key) as secret:
+                with _normalized(cert) as chain, _normalized(key) as secret:
                     self.context.load_cert_chain(chain, secret, password=lambda: b"")
                     _check_dates(cert, chain, secret)
             except (OSError, UnicodeError) as error:
