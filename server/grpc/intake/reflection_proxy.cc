@@ -14,13 +14,14 @@ namespace jangada::server::grpc_api {
 namespace {
 
 constexpr size_t kMaxReflectionRequestBytes = 4 << 10;
+/// Its messages are those of v1 under other names, and an old gRPC serves only this version.
+constexpr const char* kV1Alpha = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo";
+constexpr const char* kV1 = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
 constexpr int kMaxThreads = 16;
 
 class Relay final : public grpc::ServerGenericBidiReactor {
  public:
-  Relay(grpc::GenericStub& stub, std::string method) : stub_(stub), method_(std::move(method)) {
-    StartRead(&request_);
-  }
+  explicit Relay(grpc::GenericStub& stub) : stub_(stub) { StartRead(&request_); }
 
  private:
   void OnReadDone(bool ok) override {
@@ -30,7 +31,7 @@ class Relay final : public grpc::ServerGenericBidiReactor {
       return Finish({grpc::StatusCode::INVALID_ARGUMENT, "The request is too long for a name."});
     }
     context_ = std::make_unique<grpc::ClientContext>();
-    stub_.UnaryCall(context_.get(), method_, {}, &request_, &response_,
+    stub_.UnaryCall(context_.get(), kV1Alpha, {}, &request_, &response_,
                     [this](const grpc::Status& status) {
                       status.ok() ? StartWrite(&response_) : Finish(status);
                     });
@@ -43,7 +44,6 @@ class Relay final : public grpc::ServerGenericBidiReactor {
   void OnDone() override { delete this; }
 
   grpc::GenericStub& stub_;
-  const std::string method_;
   std::unique_ptr<grpc::ClientContext> context_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
@@ -67,7 +67,7 @@ ReflectionProxy::ReflectionProxy(std::vector<std::unique_ptr<grpc::Service>> ser
 }
 
 grpc::ServerGenericBidiReactor* ReflectionProxy::Serve(const std::string& method) {
-  return method.starts_with("/grpc.reflection.") ? new Relay(*stub_, method) : nullptr;
+  return method == kV1 || method == kV1Alpha ? new Relay(*stub_) : nullptr;
 }
 
 }  // namespace jangada::server::grpc_api

@@ -110,5 +110,12 @@ TEST_F(StandardServicesTest, ReflectionListsTheServicesAndShowsTheirFiles) {
   EXPECT_THAT(answer, HasSubstr("HealthCheckResponse"));
 }
 
+TEST_F(StandardServicesTest, ReflectionAnswersUnderTheNameOfItsVersion1Too) {
+  std::string answer;
+  ASSERT_TRUE(
+      Ask("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", Field(7, ""), &answer).ok());
+  EXPECT_THAT(answer, HasSubstr("jangada.v1.Log"));
+}
+
 }  // namespace
 }  // namespace jangada::server::testing
