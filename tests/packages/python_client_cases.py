@@ -35,6 +35,14 @@ class ClientTest(ClusterCase):
         self.assertEqual(list(self.client.consume(self.topic)), [
             Record(1, 0, b"", None, (("a", None), ("a", "é".encode())), 5), Record(1, 1, None, b"", (), 0)])
 
+    def test_a_record_that_was_read_is_like_any_other(self) -> None:
+        self.client.produce(self.topic, "v", key="k", timestamp_ms=5, partition=0)
+        [record] = self.client.consume(self.topic)
+        made = Record(0, 0, b"k", b"v", (), 5, self.topic)
+        self.assertEqual((type(record), repr(record), hash(record)), (Record, repr(made), hash(made)))
+        with self.assertRaises(AttributeError):
+            record.offset = 1
+
     def test_keys_go_where_the_command_line_puts_them(self) -> None:
         keys = ["é" * length + str(length) for length in range(30)]
         self.cluster.run("produce", self.topic, "--key-field", "1", *(f"--value={key}" for key in keys))

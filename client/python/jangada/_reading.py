@@ -13,7 +13,7 @@ from ._errors import LOG, JangadaError
 from ._node import Node
 from ._nodes import Nodes, StreamHandle
 from ._offsets import ISOLATIONS, Isolation, Place, ask_once, list_offsets
-from ._records import HeaderName, Record, TopicPartition
+from ._records import HeaderName, Record, TopicPartition, new_record
 from ._trail import ANY_RECORD_BYTES
 from .v1 import admin_pb2, common_pb2, log_pb2
 
@@ -84,12 +84,12 @@ def _raw_name(header: common_pb2.RecordHeader) -> HeaderName:
 
 def _decode(response: log_pb2.ConsumeResponse) -> Piece:
     topic, partition = response.topic, response.partition
-    records = [
-        Record(partition, record.offset, record.key if record.HasField("key") else None,
-               record.value if record.HasField("value") else None,
-               tuple((_raw_name(one) if one.raw_key else one.key, one.value if one.HasField("value") else None)
-                     for one in record.headers)
-               if record.headers else (), record.timestamp_ms, topic)
+    records: list[Record[Any, Any]] = [
+        new_record(partition, record.offset, record.key if record.HasField("key") else None,
+                   record.value or (b"" if record.HasField("value") else None),
+                   tuple((_raw_name(one) if one.raw_key else one.key, one.value if one.HasField("value") else None)
+                         for one in record.headers)
+                   if record.headers else (), record.timestamp_ms, topic)
         for record in response.records]
     return Piece(TopicPartition(topic, partition), records, response.next_offset, response.ByteSize())
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Generic, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:  # both are in the standard library only from Python 3.13 on
     from typing_extensions import Buffer, TypeVar
@@ -61,3 +61,25 @@ class Record(Generic[Key, Value]):
     headers: tuple[tuple[str, bytes | None], ...]
     timestamp_ms: int
     topic: str = field(default="", compare=False)
+
+
+class _OpenRecord(Record[Any, Any]):
+    """Becomes a Record once it is filled. A frozen dataclass's own constructor takes twice as long."""
+
+    __slots__ = ()
+    __setattr__ = object.__setattr__
+    __delattr__ = object.__delattr__  # Python assigns directly only if both are the defaults
+
+    def __init__(self: Any, partition: int, offset: int, key: bytes | None, value: bytes | None,
+                 headers: tuple[tuple[str, bytes | None], ...], timestamp_ms: int, topic: str) -> None:
+        self.partition = partition
+        self.offset = offset
+        self.key = key
+        self.value = value
+        self.headers = headers
+        self.timestamp_ms = timestamp_ms
+        self.topic = topic
+        self.__class__ = Record
+
+
+new_record = _OpenRecord
