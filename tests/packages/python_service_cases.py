@@ -268,7 +268,7 @@ class ConsumerTest(OneNodeCase):
     def test_answers_that_bring_nothing_are_no_progress(self) -> None:
         def consume(*_: object, **__: object) -> Any:
             def answers() -> Any:
-                yield log_pb2.ConsumeResponse(topic=self.topic, next_offset=0)
+                yield log_pb2.ConsumeResponse(topic=self.topic, next_offset=0), 0
                 raise broken
 
             return mock.MagicMock(__iter__=lambda _: answers())
@@ -276,7 +276,7 @@ class ConsumerTest(OneNodeCase):
         nodes = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=WAIT))._nodes
         with self.assertRaises(Exception) as raised:
             nodes.current.log.Fetch(log_pb2.FetchRequest(topic=self.topic, min_bytes=1, max_wait_ms=1000), timeout=0)
-        broken, nodes.current.log.Consume, nodes.timeout = raised.exception, consume, 1
+        broken, nodes.current.consume, nodes.timeout = raised.exception, consume, 1
         where = TopicPartition(self.topic, 0)
         reading = Reading(nodes, {where: 0}, ReadOptions(), {where: 1})
         self.refused("TIMEOUT", self.threads.submit(list, reading.pieces(StreamHandle())).result, WAIT)

@@ -15,10 +15,16 @@ from .v1 import (
     auth_pb2,
     auth_pb2_grpc,
     group_pb2_grpc,
+    log_pb2,
     log_pb2_grpc,
     queue_pb2_grpc,
     transaction_pb2_grpc,
 )
+
+
+def _with_size(wire: bytes) -> tuple[log_pb2.ConsumeResponse, int]:
+    """The message's own ByteSize would serialize it again."""
+    return log_pb2.ConsumeResponse.FromString(wire), len(wire)
 
 
 class Node:
@@ -38,6 +44,8 @@ class Node:
         self._named_as = [("jangada-client-id", client_id)] if client_id else []
         channel = self.connection.channel(self._metadata)
         self.log = log_pb2_grpc.LogStub(channel)
+        self.consume = channel.unary_stream("/jangada.v1.Log/Consume", response_deserializer=_with_size,
+                                            request_serializer=log_pb2.ConsumeRequest.SerializeToString)
         self.admin = admin_pb2_grpc.AdminStub(channel)
         self.auth = auth_pb2_grpc.AuthStub(channel)
         self.groups = group_pb2_grpc.ConsumerGroupStub(channel)

@@ -82,7 +82,7 @@ def _raw_name(header: common_pb2.RecordHeader) -> HeaderName:
     return name
 
 
-def _decode(response: log_pb2.ConsumeResponse) -> Piece:
+def _decode(response: log_pb2.ConsumeResponse, size: int) -> Piece:
     topic, partition = response.topic, response.partition
     records: list[Record[Any, Any]] = [
         new_record(partition, record.offset, record.key if record.HasField("key") else None,
@@ -91,7 +91,7 @@ def _decode(response: log_pb2.ConsumeResponse) -> Piece:
                          for one in record.headers)
                    if record.headers else (), record.timestamp_ms, topic)
         for record in response.records]
-    return Piece(TopicPartition(topic, partition), records, response.next_offset, response.ByteSize())
+    return Piece(TopicPartition(topic, partition), records, response.next_offset, size)
 
 
 class Reading:
@@ -210,8 +210,8 @@ class Reading:
         if tokens := self._nodes.tokens:
             seconds = min(seconds, tokens.stream_seconds())
         try:
-            for response in handle.hold(node.log.Consume(request, timeout=seconds)):
-                piece = _decode(response)
+            for response, size in handle.hold(node.consume(request, timeout=seconds)):
+                piece = _decode(response, size)
                 yield piece
                 # To the back, so that the next stream of a slow reader begins with the other partitions.
                 if self._positions.pop(piece.where) != response.next_offset or response.end_reached:
