@@ -153,6 +153,7 @@ BANS = [
     (r"\bfor \(.* : .*(\bmetadata|\bGet)\(\)->", "a variable that holds the pointer during the loop", OURS, []),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
                                                       "storage/disk/write_behind.cc", "server/peer/frame_buffer.cc",
+                                                      "server/grpc/call/served_records.cc",
                                                       "client/wire/produce_request.cc"]),
 ]
 

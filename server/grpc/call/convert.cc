@@ -210,10 +210,9 @@ size_t RecordLimitOf(int32_t max_record_bytes) {
   return max_record_bytes > 0 ? static_cast<size_t>(max_record_bytes) : kMaxPlainRecordBytes;
 }
 
-Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t to,
-                               size_t max_bytes,
-                               google::protobuf::RepeatedPtrField<v1::Record>* out,
-                               size_t max_record_bytes) {
+Result<Appended> VisitRecords(const FetchedBatch& batch, int64_t from, int64_t to,
+                              RecordLimits limits,
+                              const std::function<void(v1::Record&, size_t)>& visit) {
   TRY_ASSIGN(const int64_t end, EndOffsetOf(batch));
   const std::string_view stored = batch.bytes.view();
   TRY_ASSIGN(const storage::BatchHeader header, storage::ReadBatchHeader(stored));
@@ -228,32 +227,43 @@ Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t 
   std::string expanded;
   TRY_ASSIGN(const std::string_view plain, storage::UnpackStored(stored, header, &expanded));
   storage::RecordWalker walker(plain, header);
+  v1::Record record;  // its strings keep their memory from one record to the next
   for (;;) {
     TRY_ASSIGN(const storage::RecordView* view, walker.Next());
     if (!view || batch.base_offset + view->offset_delta >= to) return appended;
     const int64_t offset = batch.base_offset + view->offset_delta;
     if (offset < from) continue;
-    const size_t room =
-        out->empty() ? max_record_bytes
-                     : std::min(max_record_bytes, max_bytes - std::min(max_bytes, appended.bytes));
+    const size_t left = limits.max_bytes - std::min(limits.max_bytes, appended.bytes);
+    const size_t room = std::min(limits.max_record_bytes, limits.is_first ? SIZE_MAX : left);
     size_t bytes = LeastBytesOf(*view);
     if (bytes <= room && view->header_count <= kMaxPlainHeaders) {
-      v1::Record* record = out->Add();
-      record->set_offset(offset);
-      record->set_timestamp_ms(header.log_append_time() ? header.max_timestamp_ms
-                                                        : storage::StampOf(header, *view));
-      FillRecord(*view, record);
-      bytes = record->ByteSizeLong();
+      record.Clear();
+      record.set_offset(offset);
+      record.set_timestamp_ms(header.log_append_time() ? header.max_timestamp_ms
+                                                       : storage::StampOf(header, *view));
+      FillRecord(*view, &record);
+      bytes = record.ByteSizeLong();
       if (bytes <= room) {
+        visit(record, bytes);
         appended.bytes += bytes;
+        limits.is_first = false;
         continue;
       }
-      out->DeleteSubrange(out->size() - 1, 1);
     }
-    if (out->empty()) return TooLarge(offset, bytes, view->header_count);
+    if (limits.is_first) return TooLarge(offset, bytes, view->header_count);
     appended.next_offset = offset;
     return appended;
   }
+}
+
+Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t to,
+                               size_t max_bytes,
+                               google::protobuf::RepeatedPtrField<v1::Record>* out,
+                               size_t max_record_bytes) {
+  const RecordLimits limits{
+      .max_bytes = max_bytes, .max_record_bytes = max_record_bytes, .is_first = out->empty()};
+  return VisitRecords(batch, from, to, limits,
+                      [out](v1::Record& record, size_t) { out->Add()->Swap(&record); });
 }
 
 size_t StoredBytes(const FetchResult& result) {
@@ -262,11 +272,14 @@ size_t StoredBytes(const FetchResult& result) {
   return bytes;
 }
 
-std::string ServedBytes(const FetchedBatch& batch) {
+int32_t ServedEpochOf(const FetchedBatch& batch) {
   // A restore appends old batches in a new term. Kafka's clients ask where their epoch has ended,
   // but gRPC clients search the batches for that place, and would take these for new ones.
-  const int32_t epoch = batch.is_restored ? kRestoredEpoch : batch.leader_epoch;
-  return storage::WithBatchOffset(batch.bytes.view(), batch.base_offset, epoch);
+  return batch.is_restored ? kRestoredEpoch : batch.leader_epoch;
+}
+
+std::string ServedBytes(const FetchedBatch& batch) {
+  return storage::WithBatchOffset(batch.bytes.view(), batch.base_offset, ServedEpochOf(batch));
 }
 
 Result<FetchedBatch> FetchedFrom(std::string bytes) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "base/bytes.h"
@@ -42,8 +43,19 @@ struct Appended {
 };
 /// The field `max_record_bytes` of a checked request, with its default.
 size_t RecordLimitOf(int32_t max_record_bytes);
-/// Appends the batch's records with offsets in [from, to), as many as have `max_bytes`; but one in
-/// any case, if `out` is empty. kRecordTooLarge: that one has more than `max_record_bytes`.
+
+struct RecordLimits {
+  size_t max_bytes = 0;
+  size_t max_record_bytes = 0;
+  bool is_first = false;  // the answer has no record yet
+};
+/// Visits the batch's records with offsets in [from, to), as many as have `max_bytes`; but the
+/// answer's first in any case. kRecordTooLarge: that one has more than `max_record_bytes`. `visit`
+/// gets each with its size, which the message has cached, and may take its contents.
+Result<Appended> VisitRecords(const FetchedBatch& batch, int64_t from, int64_t to,
+                              RecordLimits limits,
+                              const std::function<void(v1::Record&, size_t)>& visit);
+/// The same, into `out`.
 Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t to,
                                size_t max_bytes,
                                google::protobuf::RepeatedPtrField<v1::Record>* out,
@@ -52,6 +64,8 @@ Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t 
 /// Of all its batches together.
 size_t StoredBytes(const FetchResult& result);
 
+/// The leader epoch that a client must see in the batch.
+int32_t ServedEpochOf(const FetchedBatch& batch);
 /// The batch as a client must see it.
 std::string ServedBytes(const FetchedBatch& batch);
 /// The other way, for an answer of another node. kDataCorrupt if it is no batch.

@@ -3,6 +3,7 @@
 #include "base/turn_clock.h"
 #include "server/broker/limits.h"
 #include "server/grpc/call/repair_strings.h"
+#include "server/grpc/call/served_records.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/wire_message.h"
 
@@ -65,7 +66,12 @@ void UnaryCall::End(const grpc::Status& status) {
   shared_.meter.Ended(admission_.rule(), status.error_code());
   if (!status.ok()) return Finish(status);
   RepairStrings(response_.get());
-  wire_ = ToWire(*response_);
+  if (first_fields_.empty()) {
+    wire_ = ToWire(*response_);
+  } else {
+    first_fields_.push_back(SliceOf(*response_));
+    wire_ = grpc::ByteBuffer(first_fields_.data(), first_fields_.size());
+  }
   StartWriteAndFinish(&wire_, {}, status);
 }
 

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/broker/answer_budget.h"
 #include "server/grpc/call/call_scope.h"
@@ -54,6 +55,9 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   void Hide(Message* part) const { admission_.Hide(request_->GetDescriptor(), part); }
   /// Keeps the share until the answer has left.
   void Hold(AnswerBudget::Share share) { share_ = std::move(share); }
+  /// Fields that are serialized already, and leave before those of the response. The RPC's rule
+  /// hides nothing in them.
+  void Prepend(std::vector<grpc::Slice> fields) { first_fields_ = std::move(fields); }
 
   /// Runs `task` on the workers if they began this call, and else at once. The broker answers on a
   /// shard, where a handler must not build a long response.
@@ -100,6 +104,7 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   const UnaryHandler& handler_;
   Intake intake_{shared_, context_};
   AnswerBudget::Share share_;
+  std::vector<grpc::Slice> first_fields_;
   grpc::ByteBuffer wire_;  // the request as it arrives, then the response as it leaves
   const std::unique_ptr<Message> request_;
   const std::unique_ptr<Message> response_;

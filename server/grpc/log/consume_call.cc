@@ -13,7 +13,6 @@
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/intake.h"
-#include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/cursor.h"
 #include "server/grpc/log/quiet_stream.h"
 #include "server/grpc/log/quota_pacer.h"
@@ -392,24 +391,23 @@ void ConsumeCall::OnPauseOver() {
 bool ConsumeCall::CutNext(size_t i) {
   Cursor* cursor = &cursors_[i];
   const int64_t from = cursor->next_offset;
-  auto response = CutResponse(cursor, request_);
+  auto response = CutFrom(cursor, request_, fetch_bytes_);
   if (!response.ok()) {
     Fail(response.error(), &cursor->where);
     return false;
   }
   const bool is_owed = std::exchange(cursor->owes_position, false);
-  response_ = ToWire(*response);
+  response_.Swap(&response->wire);
   written_ = NewShare();
   if (cursor->ended || cursor->fetched.empty()) std::swap(written_, cursor->share);
-  written_.GrowTo(cursor->replay_bytes);
+  written_.GrowTo(response->held_bytes);
   if (cursor->ended) {
     const std::lock_guard lock(mutex_);
     --open_;
     return true;
   }
   // A response without records tells where reading goes on, behind markers and aborted records.
-  const bool empty = !is_owed && response->next_offset() == from && response->records().empty() &&
-                     response->batches().empty();
+  const bool empty = !is_owed && cursor->next_offset == from && !response->has_records;
   if (cursor->fetched.empty()) {
     Advance(i);  // fetches ahead while the response is being written
   } else {

@@ -5,9 +5,11 @@
 #include <map>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "server/broker/limits.h"
 #include "server/grpc/call/convert.h"
+#include "server/grpc/call/served_records.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -37,6 +39,23 @@ bool HasRoomFor(size_t plain_bytes, AnswerBudget::Share& share) {
   return true;
 }
 
+/// The fields stand in the order of their numbers, as Protobuf writes them.
+grpc::ByteBuffer ResponseOf(const Cursor& cursor, std::vector<grpc::Slice> records) {
+  v1::ConsumeResponse before;
+  before.set_topic(cursor.where.topic);
+  before.set_partition(cursor.where.partition);
+  v1::ConsumeResponse behind;
+  behind.set_next_offset(cursor.next_offset);
+  behind.set_high_watermark(cursor.high_watermark);
+  behind.set_last_stable_offset(cursor.last_stable_offset);
+  behind.set_log_start_offset(cursor.log_start_offset);
+  behind.set_end_reached(cursor.ended);
+  if (!cursor.topic_id.IsZero()) behind.set_topic_id(cursor.topic_id.ToString());
+  records.insert(records.begin(), SliceOf(before));
+  records.push_back(SliceOf(behind));
+  return {records.data(), records.size()};
+}
+
 }  // namespace
 
 void Cursor::NoteEnds(const FetchResult& result, v1::Isolation isolation) {
@@ -47,12 +66,13 @@ void Cursor::NoteEnds(const FetchResult& result, v1::Isolation isolation) {
   readable_end = isolation == v1::ISOLATION_READ_COMMITTED ? last_stable_offset : high_watermark;
 }
 
-Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest& request) {
+Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request,
+                            size_t max_fetched_bytes) {
   const int64_t from = cursor->next_offset;
-  v1::ConsumeResponse response;
-  response.set_topic(cursor->where.topic);
-  response.set_partition(cursor->where.partition);
-  if (!cursor->topic_id.IsZero()) response.set_topic_id(cursor->topic_id.ToString());
+  const bool as_batches = request.format() == v1::RECORD_FORMAT_BATCHES;
+  ServedRecords records(as_batches ? v1::ConsumeResponse::kBatchesFieldNumber
+                                   : v1::ConsumeResponse::kRecordsFieldNumber,
+                        cursor->share.bytes());
   const int64_t limit = cursor->end_offset.value_or(std::numeric_limits<int64_t>::max());
   size_t plain_bytes = 0;
   while (!cursor->fetched.empty() && plain_bytes < kPlainResponseBytes) {
@@ -61,14 +81,14 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest
     if (batch.base_offset >= limit) {
       cursor->next_offset = limit;
     } else if (end > cursor->next_offset) {
-      if (request.format() == v1::RECORD_FORMAT_BATCHES) {
-        response.add_batches(ServedBytes(batch));
+      if (as_batches) {
+        records.AddBatch(batch);
         cursor->next_offset = std::min(end, limit);
       } else {
         const Result<Appended> appended =
-            AppendRecords(batch, cursor->next_offset, limit, kPlainResponseBytes - plain_bytes,
-                          response.mutable_records(), RecordLimitOf(request.max_record_bytes()));
-        if (!appended.ok() && response.records_size() > 0) break;  // those before it can be read
+            records.AddPlain(batch, cursor->next_offset, limit, kPlainResponseBytes - plain_bytes,
+                             RecordLimitOf(request.max_record_bytes()));
+        if (!appended.ok() && !records.empty()) break;  // those before it can be read
         if (!appended.ok()) return appended.error();
         plain_bytes += appended->bytes;
         cursor->next_offset = appended->next_offset;
@@ -78,9 +98,9 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest
     }
     cursor->fetched.pop_front();
   }
+  ServedRecords::Fields fields = std::move(records).Finish(max_fetched_bytes);
   if (!HasRoomFor(plain_bytes, cursor->share)) {
-    response.clear_records();
-    plain_bytes = 0;
+    fields = {};
     cursor->fetched.clear();
     cursor->fetched_end = 0;
     cursor->next_offset = from;
@@ -89,17 +109,13 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest
     const int64_t passed = std::min(std::exchange(cursor->fetched_end, 0), limit);
     cursor->next_offset = std::max(cursor->next_offset, passed);
   }
-  cursor->replay_bytes = plain_bytes;
   if (cursor->AtEnd()) {
     cursor->fetched.clear();
     cursor->ended = true;
   }
-  response.set_next_offset(cursor->next_offset);
-  response.set_high_watermark(cursor->high_watermark);
-  response.set_last_stable_offset(cursor->last_stable_offset);
-  response.set_log_start_offset(cursor->log_start_offset);
-  response.set_end_reached(cursor->ended);
-  return response;
+  return CutResponse{.wire = ResponseOf(*cursor, std::move(fields.slices)),
+                     .has_records = fields.wire_bytes > 0,
+                     .held_bytes = fields.held_bytes};
 }
 
 Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,

@@ -2,6 +2,8 @@
 // and how responses are cut from that. Not synchronised: its call's mutex guards it.
 #pragma once
 
+#include <grpcpp/support/byte_buffer.h>
+
 #include <deque>
 #include <optional>
 
@@ -32,8 +34,7 @@ struct Cursor {
   int64_t last_stable_offset = 0;
   int64_t readable_end = 0;  // one of those two, by the call's isolation
   int64_t log_start_offset = 0;
-  size_t replay_bytes = 0;  // of the plain records in the last response, which may be many more
-  bool ended = false;       // end_reached was put into a response
+  bool ended = false;  // end_reached was put into a response
 
   bool owes_position = false;  // its next response is written even if it tells nothing new
   bool was_parked = false;     // since its last response; see ConsumeCall::Park
@@ -43,10 +44,18 @@ struct Cursor {
   bool AtEnd() const { return end_offset && next_offset >= *end_offset; }
 };
 
+struct CutResponse {
+  grpc::ByteBuffer wire;  // a ConsumeResponse
+  bool has_records = false;
+  size_t held_bytes = 0;  // by `wire`; plain records may be many times what is stored
+};
+
 /// Cuts the next response from what the cursor has fetched, and moves it on. Plain records end at
 /// about kPlainResponseBytes; batches at the fetch's end. kDataCorrupt, kCorruptRecord,
 /// kRecordTooLarge. A large record for which the address has no room is left to be fetched again.
-Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest& request);
+/// `max_fetched_bytes`: what a fetch of the call asks for, at most.
+Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request,
+                            size_t max_fetched_bytes);
 
 /// The cursors of a checked request, with whole topics expanded. kUnknownTopic, kInvalidArgument
 /// for too many or for one named twice.

@@ -10,6 +10,7 @@
 #include "server/grpc/call/answer_cost.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
+#include "server/grpc/call/served_records.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/log/consume_call.h"
 #include "server/grpc/log/produce_admission.h"
@@ -21,10 +22,14 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-/// Fills a response with what was fetched. Plain records end at about kPlainResponseBytes, batches
-/// where the fetch ended; next_offset says where.
-Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
-                 v1::FetchResponse* response) {
+/// The records of a response; its other fields go into `response`. Plain records end at about
+/// kPlainResponseBytes, batches where the fetch ended; next_offset says where.
+Result<ServedRecords::Fields> FillFetch(const v1::FetchRequest& request, const FetchResult& result,
+                                        v1::FetchResponse* response) {
+  const bool as_batches = request.format() == v1::RECORD_FORMAT_BATCHES;
+  ServedRecords records(
+      as_batches ? v1::FetchResponse::kBatchesFieldNumber : v1::FetchResponse::kRecordsFieldNumber,
+      StoredBytes(result));
   int64_t next = request.offset();
   size_t plain_bytes = 0;
   bool is_whole = true;
@@ -33,15 +38,14 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
     if (!is_whole) break;
     TRY_ASSIGN(const int64_t end, EndOffsetOf(batch));
     if (end <= request.offset()) continue;
-    if (request.format() == v1::RECORD_FORMAT_BATCHES) {
-      response->add_batches(ServedBytes(batch));
+    if (as_batches) {
+      records.AddBatch(batch);
       next = end;
       continue;
     }
-    TRY_ASSIGN(
-        const Appended appended,
-        AppendRecords(batch, request.offset(), end, kPlainResponseBytes - plain_bytes,
-                      response->mutable_records(), RecordLimitOf(request.max_record_bytes())));
+    TRY_ASSIGN(const Appended appended,
+               records.AddPlain(batch, request.offset(), end, kPlainResponseBytes - plain_bytes,
+                                RecordLimitOf(request.max_record_bytes())));
     plain_bytes += appended.bytes;
     next = appended.next_offset;
     is_whole = next == end;
@@ -52,16 +56,7 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
   response->set_high_watermark(result.high_watermark);
   response->set_log_start_offset(result.log_start_offset);
   if (!result.topic_id.IsZero()) response->set_topic_id(result.topic_id.ToString());
-  return {};
-}
-
-/// Gives their memory back, too.
-void DropRecords(int64_t offset, v1::FetchResponse* response) {
-  v1::FetchResponse whole = std::exchange(*response, {});
-  whole.clear_records();
-  whole.clear_batches();
-  response->CopyFrom(whole);
-  response->set_next_offset(offset);
+  return std::move(records).Finish(*FetchBytesOf("max_bytes", request.max_bytes()));
 }
 
 /// Takes room for the batches. Where there is little, all but the first may have to go. False:
@@ -148,27 +143,29 @@ struct FetchCall {
   }
 
   void Answer(const FetchResult& result, AnswerBudget::Share share) const {
-    const Status filled = FillFetch(*request, result, response);
-    if (!filled.ok()) return call->Fail(filled.error(), where());
+    Result<ServedRecords::Fields> records = FillFetch(*request, result, response);
+    if (!records.ok()) return call->Fail(records.error(), where());
     response->set_cluster_id(call->broker().metadata()->cluster_id.ToString());
     // Plain records may be many times what is stored.
-    const size_t bytes = response->ByteSizeLong();
+    const size_t bytes = records->held_bytes;
     if (bytes > 2 * share.bytes() + kMinFetchBytes && !share.TryResize(bytes)) {
       *response = v1::FetchResponse();
       return AwaitRoom();
     }
     share.GrowTo(bytes);
-    AnswerWithinQuota(bytes, std::move(share));
+    AnswerWithinQuota(*std::move(records), std::move(share));
   }
 
-  void AnswerWithinQuota(size_t bytes, AnswerBudget::Share share) const {
+  void AnswerWithinQuota(ServedRecords::Fields records, AnswerBudget::Share share) const {
+    const size_t bytes = records.wire_bytes + response->ByteSizeLong();
     const QuotaPacer pacer = Pacer();
     const quotas::Receipt receipt = pacer.Charge(bytes, quotas::kMaxFetchDebtUs);
     int64_t pause_us = 0;
     if (receipt.charged) {
       call->Hold(std::move(share));
+      call->Prepend(std::move(records.slices));
     } else {
-      DropRecords(request->offset(), response);
+      response->set_next_offset(request->offset());
       pause_us = PauseUsFor(receipt.earlier_debt_us);
     }
     response->set_throttle_time_ms(quotas::ToMillis(paused_us + pause_us));
