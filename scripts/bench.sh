@@ -9,6 +9,7 @@
 #     --tls           with logins and TLS on both systems, between nodes too
 #     --slow          with a round trip of 1 ms between nodes, and 2 ms for each sync
 #   --only queues     only the rows of queues: Java's share consumers in bulk, and with one record at a time
+#   --only grpc       without Apache Kafka: reads and writes over gRPC against the Kafka protocol, in one cluster
 #
 # Installs what that needs beside scripts/setup.sh (Java 17, Maven), where it is missing. Takes about 25
 # minutes, 13 GB on each disk, which it frees again, and an otherwise idle machine.

@@ -26,6 +26,7 @@ from tests.bench.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
 from tests.bench.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
 from tests.bench.conditions import Conditions, measured_delays
 from tests.bench.everyday_loads import EverydayLoads, Rounds, SyncingLoads, take_turns
+from tests.bench.grpc_loads import GrpcLoads
 from tests.bench.queue_loads import WORKERS, QueueLoads
 from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, free_offset
@@ -120,7 +121,7 @@ class Comparison:
             self.step(f"{KAFKA}: transactions", measure, KAFKA, rival_kafka.Kafka([folder], offset, jars, logs), "disk",
                       folder)
 
-    def everyday(self, jars: pathlib.Path | None) -> None:
+    def everyday(self, jars: pathlib.Path | None, kind: type[EverydayLoads] = EverydayLoads) -> None:
         """All clusters run side by side, and one at a time has a load."""
         steps: dict[str, dict[str, Callable[[], Rounds]]] = collections.defaultdict(dict)  # by title and system
 
@@ -130,7 +131,7 @@ class Comparison:
             system = (rival_kafka.Kafka([folder], offset, programs, logs, conditions) if name == KAFKA
                       else rival_kafka.Jangada(folder, offset, programs, logs, conditions))
             clusters.enter_context(system)
-            loads = EverydayLoads(system, self.figures[name], self.options)
+            loads = kind(system, self.figures[name], self.options)
             loads.start({"warm-up": folder} if name == KAFKA else {})
             if name == KAFKA:
                 loads.warm_up("warm-up")
@@ -194,6 +195,9 @@ class Comparison:
             self.figures[system]["store cpu"] = [report[key]["cpu_s_per_gb"]]
 
     def measure(self, jars: pathlib.Path | None) -> None:
+        if self.options.only == "grpc":
+            self.everyday(None, GrpcLoads)
+            return
         if self.options.only:
             alone = {"transactions": self.transactions_alone, "everyday": self.everyday, "queues": self.queues}
             alone[self.options.only](jars)
@@ -211,7 +215,8 @@ class Comparison:
     def report(self) -> int:
         options, figures = self.options, self.figures
         (options.dir / "figures.json").write_text(json.dumps(figures, indent=1) + "\n")
-        print(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}: three nodes, 3 replicas, records of "
+        rival = "over gRPC against its Kafka port" if options.only == "grpc" else f"against Kafka {rival_kafka.VERSION}"
+        print(f"\nJangada {harness.commit()} {rival}: three nodes, 3 replicas, records of "
               f"1 KiB unless named; medians of {options.rounds} times {options.seconds:g} s.")
         if options.tls:
             print("All connections have TLS. Java logs in by SCRAM-SHA-512, librdkafka by PLAIN, gRPC by certificate.")
@@ -262,7 +267,7 @@ def parse_options() -> argparse.Namespace:
     add("--without-kafka", action="store_true", help="measure Jangada only")
     add("--only", choices=comparison_table.ROWS_ALONE,
         help="the rows of transactions or of queues alone; or in place of all rows those of everyday loads, with "
-             "default retention")
+             "default retention, or those of our gRPC API against our Kafka port")
     add("--tls", action="store_true", help="everyday loads with logins and TLS, between nodes too")
     add("--slow", action="store_true", help="everyday loads with 1 ms between nodes, there and back, and 2 ms a sync")
     add("--loads", type=pattern, metavar="PATTERN", help="only the everyday loads whose titles match: 'Java|keyed'")
@@ -309,7 +314,7 @@ def handle_ends(handler: Callable[..., None] | signal.Handlers) -> None:
 
 def main() -> int:
     options = parse_options()
-    jars = options.jars = None if options.without_kafka else rival_kafka.fetch(options.dir)
+    jars = options.jars = None if options.without_kafka or options.only == "grpc" else rival_kafka.fetch(options.dir)
     handle_ends(interrupt)
     with contextlib.ExitStack() as stack:
         disk, memory = (pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="jangada-", dir=folder)))

@@ -102,7 +102,14 @@ EVERYDAY_ROWS = [
     *with_latency("2,000 records/s to a consumer", "through-2000"),
     *with_latency("40 producers of 50 records/s", "slow", 0.4),
 ]
-ROWS_ALONE = {"transactions": TRANSACTION_ROWS, "everyday": EVERYDAY_ROWS, "queues": QUEUE_ROWS}  # by --only
+GRPC_ROWS = [
+    Row("a reader from the start, processor, s/GB", "grpc reader cpu", OURS, 1.5, their_figure="kafka reader cpu"),
+    Row("the same, records/s", "grpc reader speed", OURS, 0.8, more_is_better=True, their_figure="kafka reader speed"),
+    Row("lone writes (200 a second), processor, µs", "grpc lone cpu", OURS, 1.1, their_figure="kafka lone cpu"),
+    Row("writes in batches of 128 KiB, processor, s/GB", "grpc large cpu", OURS, 1.1, their_figure="kafka large cpu"),
+]
+ROWS_ALONE = {"transactions": TRANSACTION_ROWS, "everyday": EVERYDAY_ROWS, "queues": QUEUE_ROWS,
+              "grpc": GRPC_ROWS}  # by --only
 EXTRA_ROWS = [
     Row("kill -9 of a leader to the next acknowledgement, ms", "failover", KAFKA, 0.2),
     Row("start to the first acknowledgement, ms", "start", KAFKA, 0.1),
