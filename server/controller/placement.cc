@@ -11,121 +11,176 @@
 namespace jangada::server {
 namespace {
 
-/// What every node already carries, kept up to date while more is placed.
+/// What decides between nodes that suit a partition and its topic equally well.
+enum class TieBreak {
+  kLeader,    // the fewest replicas in all, then the fewest leaders
+  kFollower,  // the fewest replicas, then the most leaders: the others are kept for leading
+  kPartners,  // the fewest partitions in common, so that a dead node's load spreads over all others
+};
+
+/// What every node already carries, kept up to date while more is placed. One topic at a time is
+/// levelled, before the totals: a node may have its share of all partitions, and all or none of a
+/// busy topic.
 class Load {
  public:
-  Load(const ClusterMetadata& metadata, const std::vector<Candidate>& candidates)
+  Load(const ClusterMetadata& metadata, const std::vector<Candidate>& candidates,
+       const std::list<Assignment>& under_way = {})
       : candidates_(candidates) {
-    for (const auto& [id, node] : metadata.nodes) racks_[id] = RackOf(node.id, node.rack);
+    std::map<std::string, NodeId> racks;
+    for (const auto& [id, node] : metadata.nodes) {
+      nodes_[id].rack = node.rack.empty() ? id : racks.try_emplace(node.rack, id).first->second;
+    }
     for (const auto& [replicas, count] : metadata.partitions.by_replicas) Count(replicas, count);
+    for (const Assignment& assignment : under_way) {
+      for (const std::vector<NodeId>& replicas : assignment) Add(replicas);
+    }
+    for (auto& [id, node] : nodes_) node.topic = {};
   }
 
-  /// From now on partitions of this topic are added and taken, and its leaders are levelled before
-  /// those of the cluster: a node may lead its share of all partitions and none of a busy topic.
+  /// From now on partitions of this topic are added and taken. Before that, those of a new topic.
   void Focus(const TopicInfo& topic) {
     if (std::exchange(focus_, &topic) == &topic) return;
-    topic_leaders_.clear();
-    for (const PartitionInfo& partition : topic.partitions)
-      ++topic_leaders_[partition.replicas.front()];
+    for (auto& [id, node] : nodes_) node.topic = {};
+    for (const PartitionInfo& partition : topic.partitions) {
+      ++nodes_[partition.replicas.front()].topic.leaders;
+      for (const NodeId node : partition.replicas) ++nodes_[node].topic.replicas;
+    }
   }
 
   /// Whether `to` in the place of `from` levels the replicas, and crowds no rack more.
-  bool IsBetter(const std::vector<NodeId>& replicas, NodeId from, NodeId to) const {
-    const auto in_rack_of = [&](NodeId node) {
-      return std::count_if(replicas.begin(), replicas.end(), [&](NodeId other) {
-        return other != from && racks_.at(other) == racks_.at(node);
-      });
-    };
-    return Get(replicas_, from) > Get(replicas_, to) && in_rack_of(to) <= in_rack_of(from);
+  bool IsBetter(std::vector<NodeId> replicas, NodeId from, NodeId to) const {
+    std::erase(replicas, from);
+    const std::vector<NodeId> racks = RacksOf(replicas);
+    return Of(from).total.replicas > Of(to).total.replicas &&
+           std::ranges::count(racks, Of(to).rack) <= std::ranges::count(racks, Of(from).rack);
   }
 
   void Add(const std::vector<NodeId>& replicas) { Count(replicas, 1); }
   void Take(const std::vector<NodeId>& replicas) { Count(replicas, -1); }
 
-  /// The candidate that suits `replicas` best as one more; nullopt if none is free. On a rack that
-  /// holds few of them, with few replicas at all, few leaders, and few partitions in common with
-  /// them (so that the partitions of a dead node spread over all others).
+  /// The candidate that suits `replicas` best as one more; nullopt if none is free. It is on a rack
+  /// that holds few of them, and has few replicas of the topic.
   std::optional<NodeId> Best(const std::vector<NodeId>& replicas,
-                             const std::vector<NodeId>& excluded) const {
-    std::map<std::string, int> used_racks;
-    for (const NodeId node : replicas) {
-      auto rack = racks_.find(node);
-      if (rack != racks_.end()) ++used_racks[rack->second];
-    }
-    using Cost = std::tuple<int, int, int, int, NodeId>;
+                             const std::vector<NodeId>& excluded,
+                             TieBreak tie_break = TieBreak::kLeader) const {
+    const std::vector<NodeId> racks = RacksOf(replicas);
+    using Fit = std::pair<int64_t, int>;
+    using Cost = std::tuple<Fit, int, int, int, int, NodeId>;
     std::optional<Cost> best;
     for (const Candidate& candidate : candidates_) {
-      const NodeId node = candidate.node;
-      if (Contains(replicas, node) || Contains(excluded, node)) continue;
-      int shared = 0;
-      for (const NodeId other : replicas) shared += Get(shared_, std::minmax(node, other));
-      auto used = used_racks.find(RackOf(node, candidate.rack));
-      const Cost cost{used == used_racks.end() ? 0 : used->second, Get(replicas_, node),
-                      Get(leaders_, node), shared, node};
+      const NodeId id = candidate.node;
+      if (Contains(replicas, id) || Contains(excluded, id)) continue;
+      const Node& node = Of(id);
+      const Fit fit{std::ranges::count(racks, node.rack), node.topic.replicas};
+      if (best && std::get<Fit>(*best) < fit) continue;
+      const int shared = CountShared(id, replicas);
+      const Cost cost{fit,
+                      tie_break == TieBreak::kPartners ? shared : 0,
+                      node.total.replicas,
+                      tie_break == TieBreak::kFollower ? -node.total.leaders : node.total.leaders,
+                      shared,
+                      id};
       if (!best || cost < *best) best = cost;
     }
     if (!best) return std::nullopt;
     return std::get<NodeId>(*best);
   }
 
-  /// Hands leaderships among `placed` from nodes with many to nodes with few, until no single
-  /// handover levels them further. Each one shrinks the sum of squares, so it ends.
-  void LevelLeaders(std::vector<std::vector<NodeId>>* placed) {
+  /// Hands leaderships among `placed` from nodes with many to nodes with few. Each handover shrinks
+  /// the topic's sum of squares, or keeps that and shrinks the totals', so it ends.
+  void LevelLeaders(Assignment* placed) {
     for (bool changed = true; changed;) {
       changed = false;
-      for (std::vector<NodeId>& replicas : *placed) {
-        const auto heir = LeastLeading(&replicas);
-        if (Get(leaders_, replicas.front()) - Get(leaders_, *heir) < 2) continue;
-        --leaders_[replicas.front()];
-        ++leaders_[*heir];
-        std::rotate(replicas.begin(), heir, heir + 1);
-        changed = true;
+      for (const Candidate& candidate : candidates_) {
+        while (ShedLeader(candidate.node, placed)) changed = true;
       }
     }
   }
 
   /// Moves the node with the fewest leaderships to the front.
   void PutLeaderFirst(std::vector<NodeId>* replicas) const {
-    const auto leader = LeastLeading(replicas);
+    const auto leader =
+        std::ranges::min_element(*replicas, {}, [this](NodeId node) { return Leaders(node); });
     std::rotate(replicas->begin(), leader, leader + 1);
   }
 
  private:
-  /// A node without a rack stands for itself.
-  static std::string RackOf(NodeId node, const std::string& rack) {
-    return rack.empty() ? "\n" + std::to_string(node.value()) : rack;
+  struct Counts {
+    int replicas = 0;
+    int leaders = 0;
+  };
+  struct Node {
+    NodeId rack;  // its first node; a node without a rack stands for itself
+    Counts total;
+    Counts topic;
+  };
+
+  const Node& Of(NodeId id) const {
+    static const Node kUnknown;
+    const auto found = nodes_.find(id);
+    return found == nodes_.end() ? kUnknown : found->second;
   }
 
-  template <class Map, class Key>
-  static int Get(const Map& map, const Key& key) {
-    auto it = map.find(key);
-    return it == map.end() ? 0 : it->second;
+  std::vector<NodeId> RacksOf(std::vector<NodeId> nodes) const {
+    for (NodeId& node : nodes) node = Of(node).rack;
+    return nodes;
   }
 
-  std::vector<NodeId>::iterator LeastLeading(std::vector<NodeId>* replicas) const {
-    const auto fewer = [this](NodeId a, NodeId b) {
-      return std::pair(Get(topic_leaders_, a), Get(leaders_, a)) <
-             std::pair(Get(topic_leaders_, b), Get(leaders_, b));
-    };
-    return std::min_element(replicas->begin(), replicas->end(), fewer);
+  int CountShared(NodeId node, const std::vector<NodeId>& others) const {
+    int shared = 0;
+    for (const NodeId other : others) {
+      const auto found = shared_.find(std::minmax(node, other));
+      if (found != shared_.end()) shared += found->second;
+    }
+    return shared;
+  }
+
+  /// Of the topic and in all, if the node got `more`.
+  std::pair<int, int> Leaders(NodeId node, int more = 0) const {
+    return {Of(node).topic.leaders + more, Of(node).total.leaders + more};
+  }
+
+  /// Passes one leadership of `start` to a node that leads fewer even then. They may share no
+  /// partition, so this is a breadth-first search for a chain of handovers.
+  bool ShedLeader(NodeId start, Assignment* placed) {
+    const auto leads_fewer = [&](NodeId node) { return Leaders(node, 1) < Leaders(start); };
+    if (std::ranges::none_of(candidates_, leads_fewer, &Candidate::node)) return false;
+    std::map<NodeId, std::vector<std::vector<NodeId>*>> led;
+    for (std::vector<NodeId>& replicas : *placed) led[replicas.front()].push_back(&replicas);
+    std::map<NodeId, std::vector<NodeId>*> reached_by{{start, nullptr}};
+    std::vector<NodeId> queue{start};
+    for (size_t i = 0; i < queue.size() && queue.size() < candidates_.size(); ++i) {
+      for (std::vector<NodeId>* replicas : led[queue[i]]) {
+        for (const NodeId node : *replicas) {
+          if (reached_by.try_emplace(node, replicas).second) queue.push_back(node);
+        }
+      }
+    }
+    NodeId node = std::ranges::min(queue, {}, [this](NodeId one) { return Leaders(one); });
+    if (!leads_fewer(node)) return false;
+    while (std::vector<NodeId>* const replicas = reached_by[node]) {
+      Take(*replicas);
+      const auto heir = std::ranges::find(*replicas, std::exchange(node, replicas->front()));
+      std::rotate(replicas->begin(), heir, heir + 1);
+      Add(*replicas);
+    }
+    return true;
   }
 
   void Count(const std::vector<NodeId>& replicas, int by) {
-    if (replicas.empty()) return;
-    leaders_[replicas.front()] += by;
-    if (focus_ != nullptr) topic_leaders_[replicas.front()] += by;
     for (size_t i = 0; i < replicas.size(); ++i) {
-      replicas_[replicas[i]] += by;
+      Node& node = nodes_[replicas[i]];
+      for (Counts* counts : {&node.total, &node.topic}) {
+        counts->replicas += by;
+        if (i == 0) counts->leaders += by;
+      }
       for (size_t j = 0; j < i; ++j) shared_[std::minmax(replicas[i], replicas[j])] += by;
     }
   }
 
   const std::vector<Candidate>& candidates_;
-  std::map<NodeId, std::string> racks_;
-  std::map<NodeId, int> replicas_;
-  std::map<NodeId, int> leaders_;
+  std::map<NodeId, Node> nodes_;
   const TopicInfo* focus_ = nullptr;
-  std::map<NodeId, int> topic_leaders_;  // of focus_
   std::map<std::pair<NodeId, NodeId>, int> shared_;
 };
 
@@ -207,19 +262,19 @@ std::vector<Candidate> Candidates(const ClusterMetadata& metadata, const std::ve
 Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
                                    const std::vector<Candidate>& candidates, int32_t partitions,
                                    int32_t replication_factor,
-                                   const std::list<Assignment>& under_way) {
+                                   const std::list<Assignment>& under_way,
+                                   const TopicInfo* growing) {
   const auto fit = static_cast<int32_t>(candidates.size());
   if (replication_factor <= fit || partitions < 1) {
-    return PlaceOnCandidates(metadata, candidates, partitions, replication_factor, under_way);
+    return PlaceOnCandidates(metadata, candidates, partitions, replication_factor, under_way,
+                             growing);
   }
   const std::vector<Candidate> unfit = UnfitMembers(metadata, candidates);
   TRY(CheckEnoughNodes(metadata, fit, static_cast<int32_t>(unfit.size()), replication_factor));
   TRY_ASSIGN(Assignment placed,
-             PlaceOnCandidates(metadata, candidates, partitions, fit, under_way));
-  Load load(metadata, unfit);
-  for (const Assignment& assignment : under_way) {
-    for (const std::vector<NodeId>& replicas : assignment) load.Add(replicas);
-  }
+             PlaceOnCandidates(metadata, candidates, partitions, fit, under_way, growing));
+  Load load(metadata, unfit, under_way);
+  if (growing != nullptr) load.Focus(*growing);
   for (std::vector<NodeId>& replicas : placed) {
     while (std::ssize(replicas) < replication_factor) replicas.push_back(*load.Best(replicas, {}));
     load.Add(replicas);
@@ -230,7 +285,8 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
 Result<Assignment> PlaceOnCandidates(const ClusterMetadata& metadata,
                                      const std::vector<Candidate>& candidates, int32_t partitions,
                                      int32_t replication_factor,
-                                     const std::list<Assignment>& under_way) {
+                                     const std::list<Assignment>& under_way,
+                                     const TopicInfo* growing) {
   if (partitions < 1) {
     return Error{ErrorCode::kInvalidArgument, "the number of partitions must be 1 or more"};
   }
@@ -248,14 +304,17 @@ Result<Assignment> PlaceOnCandidates(const ClusterMetadata& metadata,
                                              : " are up and not drained: ask for fewer replicas, "
                                                "start more nodes, or run `jangada node undrain`")};
   }
-  Load load(metadata, candidates);
-  for (const Assignment& assignment : under_way) {
-    for (const std::vector<NodeId>& replicas : assignment) load.Add(replicas);
-  }
+  Load load(metadata, candidates, under_way);
+  if (growing != nullptr) load.Focus(*growing);
   Assignment placed;
   for (int32_t i = 0; i < partitions; ++i) {
-    std::vector<NodeId> replicas;
-    for (int32_t j = 0; j < replication_factor; ++j) replicas.push_back(*load.Best(replicas, {}));
+    std::vector<NodeId> replicas{*load.Best({}, {})};
+    // Only the last turn of the nodes decides which of them get one replica more.
+    const TieBreak tie_break =
+        partitions - i > std::ssize(candidates) ? TieBreak::kPartners : TieBreak::kFollower;
+    while (std::ssize(replicas) < replication_factor) {
+      replicas.push_back(*load.Best(replicas, {}, tie_break));
+    }
     load.PutLeaderFirst(&replicas);
     load.Add(replicas);
     placed.push_back(std::move(replicas));

@@ -1,6 +1,7 @@
 // Placement: which nodes hold a partition. Pure: the same input gives the same answer. Replicas of
-// a partition stand on different nodes and on as many racks as there are; every node gets about the
-// same number of replicas and of preferred leaders (replicas[0]).
+// a partition stand on different nodes and on as many racks as there are. Within that, each topic's
+// replicas and preferred leaders (replicas[0]) are spread evenly, and what does not divide evenly
+// goes to the nodes that have the fewest in all.
 #pragma once
 
 #include <cstdint>
@@ -31,17 +32,20 @@ using Assignment = std::vector<std::vector<NodeId>>;  // the replicas of some pa
 /// `partitions` lists of `replication_factor` nodes each, in view of what the metadata already
 /// placed, and of what is `under_way` to be placed. Where the candidates are too few, members that
 /// are down or drained get the remaining replicas: a minority, and never the preferred leader.
+/// `growing`: the topic that gets them, unless it is new.
 /// kInvalidArgument: the cluster has too few nodes. kFailedPrecondition: too few of them are fit.
 Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
                                    const std::vector<Candidate>& candidates, int32_t partitions,
                                    int32_t replication_factor,
-                                   const std::list<Assignment>& under_way = {});
+                                   const std::list<Assignment>& under_way = {},
+                                   const TopicInfo* growing = nullptr);
 
 /// The same, but every replica is on a candidate.
 Result<Assignment> PlaceOnCandidates(const ClusterMetadata& metadata,
                                      const std::vector<Candidate>& candidates, int32_t partitions,
                                      int32_t replication_factor,
-                                     const std::list<Assignment>& under_way = {});
+                                     const std::list<Assignment>& under_way = {},
+                                     const TopicInfo* growing = nullptr);
 
 /// Reorders new partitions, so that those which a node leads are spread over all its shards.
 /// Consecutive partitions go to consecutive shards, and nodes take turns in leading them: left so,

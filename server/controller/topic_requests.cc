@@ -255,7 +255,7 @@ Result<record::Body> ControllerLeader::PlanPartitions(
   if (request.assignment.empty()) {
     Result<Assignment> placed =
         PlacePartitions(metadata(), FitCandidates(), request.total - present,
-                        topic.replication_factor, state_->assignments_under_way);
+                        topic.replication_factor, state_->assignments_under_way, &topic);
     if (!placed.ok()) {
       return Error{placed.error().code,
                    "topic '" + request.topic + "' asks for " +
