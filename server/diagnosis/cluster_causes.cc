@@ -170,6 +170,35 @@ void FindChanges(const Assessment& all, CauseList& causes) {
   if (moving > 0 || !change.nodes.empty()) causes.Add(change);
 }
 
+/// Whether a balance gives something to `idle`, which leads none of the clients' partitions. The
+/// report lacks sizes and most topics' names, so only two cases are certain.
+bool WouldBalanceHelp(const Assessment& all, int32_t idle) {
+  std::map<int32_t, int32_t> holds, leads, follows;  // the last: where `idle` does, by leader
+  for (const PartitionClass& some : all.view.partitions()) {
+    leads[some.leader()] += some.count();
+    for (const int32_t node : some.replicas()) holds[node] += some.count();
+    if (std::ranges::count(some.replicas(), idle) > 0) follows[some.leader()] += some.count();
+  }
+  // It follows a node that leads more, and not only in internal topics, of which it may lead its
+  // share.
+  for (const auto& [leader, count] : follows) {
+    if (!all.nodes.contains(leader) || leads[leader] < leads[idle] + 2) continue;
+    if (count > leads[leader] - all.nodes.at(leader).member->preferred_leaders()) return true;
+  }
+  // It is empty, and can take a replica from a node with several, without crowding its rack.
+  if (holds[idle] > 0) return false;
+  const std::string& rack = all.nodes.at(idle).member->rack();
+  const auto is_rack_mate = [&](int32_t node) {
+    return !rack.empty() && all.nodes.contains(node) && all.nodes.at(node).member->rack() == rack;
+  };
+  return std::ranges::any_of(all.view.partitions(), [&](const PartitionClass& some) {
+    const bool is_rack_free = std::ranges::none_of(some.replicas(), is_rack_mate);
+    return std::ranges::any_of(some.replicas(), [&](int32_t node) {
+      return holds[node] >= 2 && (is_rack_free || is_rack_mate(node));
+    });
+  });
+}
+
 /// Only the plain case, so that the line never asks for what balancing would not do.
 void FindIdleNodes(const Assessment& all, CauseList& causes) {
   Finding idle{.kind = "leaders_uneven",
@@ -178,13 +207,17 @@ void FindIdleNodes(const Assessment& all, CauseList& causes) {
                .next = "spread the load: jangada cluster balance"};
   int32_t most = 2;
   for (const auto& [id, node] : all.nodes) {
+    if (node.member->has_removing_for_ms()) return;  // a balance is refused until it has left
     const int32_t leaders = node.member->preferred_leaders();
-    if (leaders == 0 && !node.member->has_removing_for_ms()) idle.nodes.insert(id);
     if (leaders <= most) continue;
     most = leaders;
     idle.impact = Named({id}) + " leads " + Counted(leaders, "partitions");
   }
-  if (!idle.nodes.empty() && !idle.impact.empty()) causes.Add(idle);
+  if (idle.impact.empty()) return;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.member->preferred_leaders() == 0 && WouldBalanceHelp(all, id)) idle.nodes.insert(id);
+  }
+  if (!idle.nodes.empty()) causes.Add(idle);
 }
 
 void FindRestarts(const Assessment& all, CauseList& causes) {

@@ -84,10 +84,12 @@ constexpr Wording kStarved = {
     "acknowledgements are late and leaders may change, since {its|their} threads wait for {value} "
     "of the time",
     "look for a processor limit, other processes, swapping or a busy host", Permille};
-constexpr Wording kOverloaded = {
-    "node_overloaded", "{nodes} {has|have} had more work than the other nodes",
-    "a shard is busy, and its timers are late for {value} of the time",
-    "spread the load: jangada cluster balance; or give busy topics more partitions", Permille};
+constexpr Wording kOverloaded = {"node_overloaded",
+                                 "{nodes} {has|have} had more work than the other nodes",
+                                 "a shard is busy, and its timers are late for {value} of the time",
+                                 "give busy topics more partitions; jangada cluster balance "
+                                 "--dry-run shows whether the nodes' shares differ",
+                                 Permille};
 constexpr Wording kPausing = {
     "node_pausing", "{nodes} {keeps|keep} pausing",
     "{it|one} paused {value} in the last minute, and clients waited",

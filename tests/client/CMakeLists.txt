@@ -1,6 +1,7 @@
 # The C++ library and the command line. The slow ones call real gRPC services at the nodes of a cluster in memory.
 jangada_test(client_tests
-  SOURCES cli/balance/balance_plan_test.cc cli/bench/bench_test.cc cli/cli_test.cc cli/command_line_test.cc
+  SOURCES cli/balance/balance_plan_test.cc cli/balance/balance_property_test.cc
+    cli/bench/bench_test.cc cli/cli_test.cc cli/command_line_test.cc
     cli/compaction_test.cc cli/dev/dev_test.cc cli/input/retention_test.cc cli/input/setting_units_test.cc
     cli/output/partition_report_test.cc cli/parser/arguments_test.cc cli/parser/completion_test.cc
     cli/parser/suggest_test.cc cli/parser/values_test.cc cli/recover/recover_plan_test.cc cli/settings/profile_test.cc
@@ -10,8 +11,8 @@ jangada_test(client_tests
     queues/delivery_ledger_test.cc refusal_test.cc routing/metadata_backoff_test.cc rpc/token_cache_test.cc
     throttled_producer_test.cc tls_exit_test.cc tokens/token_keeper_test.cc tokens/token_source_test.cc
     transactional_producer_test.cc wire/produce_request_test.cc wire/send_window_test.cc ../server/grpc/cutting_proxy.cc
-  LIBS jangada_cli jangada_cli_dev jangada_client jangada_grpc jangada_log jangada_memory_cluster jangada_mirror jangada_proto
-    jangada_quotas jangada_security OpenSSL::SSL
+  LIBS jangada_cli jangada_cli_dev jangada_client jangada_diagnosis jangada_grpc jangada_log jangada_memory_cluster
+    jangada_mirror jangada_proto jangada_quotas jangada_security OpenSSL::SSL
   PRECOMPILED jangada_grpc_test_headers
   SLOW Client*Test.* ConsumerAssignmentTest.* StreamCommandsTest.* ThrottledProducerTest.* TransactionTest.*)
 target_compile_definitions(client_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -1,6 +1,7 @@
 #include "client/cli/balance/balance_plan.h"
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -43,8 +44,8 @@ class BalancePlanner {
       std::ranges::stable_sort(topic.partitions, std::greater(), &Partition::bytes);
     }
     before_ = total_;
-    tolerance_ =
-        std::max(kLeastGapBytes, bytes / std::max<int64_t>(std::ssize(available_), 1) / 10);
+    mean_bytes_ = bytes / std::max<int64_t>(std::ssize(available_), 1);
+    tolerance_ = std::max(kLeastGapBytes, mean_bytes_ / 10);
   }
 
   /// The other topics count, but stay as they are.
@@ -54,7 +55,7 @@ class BalancePlanner {
   }
 
   void LevelReplicas() {
-    while (Sweep(&BalancePlanner::Spread) || Sweep(&BalancePlanner::ShiftBytes)) {
+    while (Sweep(&BalancePlanner::Spread) || Sweep(&BalancePlanner::ShiftBytes) || LevelCounts()) {
     }
   }
 
@@ -88,7 +89,11 @@ class BalancePlanner {
       if (copies == 0 && now.size() == old.replicas.size() && now[0] == old.replicas[0]) continue;
       plan.moves.push_back({old.where, old.replicas, now, copies, copies * old.bytes});
     }
-    std::ranges::stable_partition(plan.moves, [](const Move& move) { return move.copies == 0; });
+    // By orders of magnitude, so that a topic's partitions mostly stay together.
+    std::ranges::stable_sort(plan.moves, {}, [](const Move& move) {
+      return std::pair(move.copies > 0,
+                       std::bit_width(static_cast<uint64_t>(move.copy_bytes / kLeastMoveBytes)));
+    });
     return plan;
   }
 
@@ -169,16 +174,20 @@ class BalancePlanner {
 
   /// Moves a replica to a rack with fewer of this partition, or a node with fewer of this topic.
   bool Spread(Topic& topic, Partition& partition) {
-    std::tuple<int64_t, int64_t, int64_t, int32_t, int32_t> best{};
+    std::tuple<int64_t, int64_t, int64_t, int64_t, int32_t, int32_t> best{};
     for (const int32_t from : partition.replicas) {
+      const bool is_crowded = RackMates(partition, from, from) > 0;
+      const int64_t held = topic.load[from].replicas;
+      if (held < 2 && !is_crowded) continue;
       for (const int32_t to : available_) {
-        if (!MayMove(partition, from, to)) continue;
-        best = std::max(best, {RackGain(partition, from, to),
-                               topic.load[from].replicas - topic.load[to].replicas,
-                               total_[from].bytes - total_[to].bytes, from, to});
+        const int64_t gap = held - topic.load[to].replicas;
+        if ((gap < 2 && !is_crowded) || !MayMove(partition, from, to)) continue;
+        best = std::max(best, {RackGain(partition, from, to), gap,
+                               (total_[from].bytes - total_[to].bytes) / (tolerance_ / 2),
+                               total_[from].replicas - total_[to].replicas, from, to});
       }
     }
-    const auto [racks, replicas, bytes, from, to] = best;
+    const auto [racks, replicas, bytes, count, from, to] = best;
     if (racks == 0 && replicas < 2) return false;
     Replace(topic, partition, from, to);
     return true;
@@ -223,13 +232,60 @@ class BalancePlanner {
     return nullptr;
   }
 
+  /// Moves replicas to nodes that have fewer in all, the smallest first. Wide gaps come before
+  /// narrow ones, so that no node gives away what it must then get back from another.
+  bool LevelCounts() {
+    std::vector<std::pair<Topic*, Partition*>> partitions;
+    for (auto& [name, topic] : topics_) {
+      for (Partition* partition : topic.partitions) partitions.emplace_back(&topic, partition);
+    }
+    std::ranges::stable_sort(partitions, {}, [](const auto& one) { return one.second->bytes; });
+    const auto replicas_of = [this](int32_t node) { return total_[node].replicas; };
+    bool changed = false;
+    for (int64_t gap = std::ssize(partitions) + 2; gap >= 2 && !available_.empty();
+         gap = gap == 3 ? 2 : gap / 2) {
+      const int64_t fewest = replicas_of(std::ranges::min(available_, {}, replicas_of));
+      for (const auto& [topic, partition] : partitions) {
+        if (replicas_of(std::ranges::max(partition->replicas, {}, replicas_of)) >= fewest + gap) {
+          changed |= ShiftCount(*topic, *partition, gap);
+        }
+      }
+    }
+    return changed;
+  }
+
+  bool ShiftCount(Topic& topic, Partition& partition, int64_t least_gap) {
+    std::tuple<int64_t, int32_t, int32_t> best{};
+    for (const int32_t from : partition.replicas) {
+      for (const int32_t to : available_) {
+        const int64_t gap = total_[from].replicas - total_[to].replicas;
+        if (gap >= least_gap && topic.load[from].replicas > topic.load[to].replicas &&
+            KeepsBytesEven(partition.bytes, from, to) && MayMove(partition, from, to)) {
+          best = std::max(best, {gap, from, to});
+        }
+      }
+    }
+    const auto [gap, from, to] = best;
+    if (gap > 0) Replace(topic, partition, from, to);
+    return gap > 0;
+  }
+
+  /// Whether moving so many bytes widens no gap, or leaves both nodes close to the mean. The sum
+  /// of squares of this goal counts only what lies beyond half the tolerance.
+  bool KeepsBytesEven(int64_t bytes, int32_t from, int32_t to) const {
+    const int64_t left = total_.at(from).bytes - bytes;
+    const int64_t reached = total_.at(to).bytes + bytes;
+    return bytes == 0 || reached <= total_.at(from).bytes ||
+           (left >= mean_bytes_ - tolerance_ / 2 && reached <= mean_bytes_ + tolerance_ / 2);
+  }
+
   Status AddReplica(Topic& topic, Partition& partition) {
     std::vector<int32_t> nodes = available_;
     std::erase_if(nodes, [&](int32_t node) { return !MayTake(partition, node); });
     if (nodes.empty()) return NoNodeFor(partition);
     const int32_t best = std::ranges::min(nodes, {}, [&](int32_t node) {
       return std::tuple(RackMates(partition, node, node), topic.load[node].replicas,
-                        total_[node].bytes);
+                        total_[node].bytes, total_[node].replicas);
     });
     Change(topic, partition, [&](auto& replicas) { replicas.push_back(best); });
     return {};
@@ -261,10 +317,11 @@ class BalancePlanner {
   /// Passes one leadership of `start` to a node that leads at least two fewer of the topic. They
   /// may share no partition, so this is a breadth-first search for a chain of hand-overs.
   bool ShedLeader(Topic& topic, int32_t start) {
+    const int64_t led = topic.load[start].leaders;
     const auto has_fewer = [&](int32_t node) {
-      return MayLead(node) && topic.load[node].leaders + 2 <= topic.load[start].leaders;
+      return topic.load[node].leaders + 2 <= led && MayLead(node);
     };
-    if (std::ranges::none_of(available_, has_fewer)) return false;
+    if (led < 2 || std::ranges::none_of(available_, has_fewer)) return false;
     std::map<int32_t, Partition*> reached_by{{start, nullptr}};
     std::vector<int32_t> queue{start};
     for (size_t i = 0; i < queue.size(); ++i) {
@@ -304,6 +361,7 @@ class BalancePlanner {
   std::map<std::string, Topic> topics_;  // those that may change
   std::map<int32_t, NodeLoad> total_;
   std::map<int32_t, NodeLoad> before_;
+  int64_t mean_bytes_ = 0;
   int64_t tolerance_ = 0;
 };
 

@@ -42,15 +42,16 @@ struct NodeLoad {
 };
 
 struct BalancePlan {
-  std::vector<Move> moves;  // those that copy nothing first
+  std::vector<Move> moves;  // those that copy nothing first, then the small ones
   std::map<int32_t, NodeLoad> before;
   std::map<int32_t, NodeLoad> after;
 };
 
 /// The goals, of which none is given up for a later one: each partition on as many racks as there
 /// are; each topic's leaders, and therefore its replicas, spread evenly; the nodes' bytes within a
-/// tenth of their mean of each other. No node gains more than half of its free space.
-/// `topics`: those that may change; none: all. `leaders_only`: nothing is copied.
+/// tenth of their mean of each other; the nodes' total numbers of replicas and leaders even. No
+/// node gains more than half of its free space. `topics`: those that may change; none: all.
+/// `leaders_only`: nothing is copied.
 BalancePlan PlanBalance(Layout layout, const std::vector<std::string>& topics, bool leaders_only);
 
 /// Adds or drops replicas by the same goals, and moves none; nodes in trouble are dropped first.

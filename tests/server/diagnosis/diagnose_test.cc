@@ -418,6 +418,13 @@ TEST_F(DiagnoseTest, AdviceWaitsUntilTheIncidentIsOver) {
   EXPECT_EQ(Causes(), "WARNING node_stopping 3");
 }
 
+TEST_F(DiagnoseTest, NoBalanceIsAdvisedWhileANodeIsBeingRemoved) {
+  Seen(1, 1).set_preferred_leaders(1'014);
+  EXPECT_EQ(Causes(), "NOTICE leaders_uneven 2 3");
+  Seen(1, 3).set_removing_for_ms(0);
+  EXPECT_EQ(Causes(), "NOTICE node_leaving 3");
+}
+
 TEST_F(DiagnoseTest, ANodeThatAvoidsLeadingIsNamed) {
   Seen(3, 3).set_bad_link_for_ms(60'000);
   EXPECT_EQ(Causes(), "NOTICE leadership_avoided 3");

@@ -81,6 +81,39 @@ TEST(BalancePlan, ANewNodeGetsItsShareOfThousandsAndNothingElseIsCopied) {
   EXPECT_TRUE(std::ranges::is_sorted(plan.moves, {}, &Move::copies));
 }
 
+TEST(BalancePlan, NewNodesGetTheirShareOfManySmallTopicsAndNothingElseIsCopied) {
+  Layout layout = NodesIn(6);
+  for (int i = 0; i < 120; ++i) Add(layout, std::to_string(i), 1, {1, 2, 3}, i);
+  const BalancePlan plan = PlanBalance(layout, {}, false);
+  for (const auto& [node, load] : plan.after) {
+    EXPECT_EQ(load.replicas, 60) << node;
+    EXPECT_EQ(load.leaders, 20) << node;
+  }
+  int64_t copies = 0;
+  for (const Move& move : plan.moves) copies += move.copies;
+  EXPECT_EQ(copies, 180);
+}
+
+TEST(BalancePlan, CountsAreNotLevelledAgainstBytesOrRacks) {
+  Layout layout = NodesIn(2);
+  Add(layout, "large", 1, {1}, 100 * kMiB);
+  for (int i = 0; i < 10; ++i) Add(layout, std::to_string(i), 1, {2}, 10 * kMiB);
+  EXPECT_TRUE(PlanBalance(layout, {}, false).moves.empty());
+
+  layout = NodesIn(3, 2);  // node 2 is alone in its rack
+  for (int i = 0; i < 10; ++i) Add(layout, std::to_string(i), 1, {1, 2}, 0);
+  const BalancePlan plan = PlanBalance(layout, {}, false);
+  EXPECT_EQ(plan.after.at(2).replicas, 10);
+  EXPECT_EQ(plan.after.at(3).replicas, 5);
+}
+
+TEST(BalancePlan, SmallMovesComeBeforeLargeOnes) {
+  Layout layout = NodesIn(2);
+  Add(layout, "large", 2, {1}, 100 * kMiB);
+  Add(layout, "small", 2, {1}, 100);
+  EXPECT_EQ(PlanBalance(layout, {}, false).moves.at(0).where.topic, "small");
+}
+
 TEST(BalancePlan, LargeReplicasAreExchangedForSmallOnes) {
   Layout layout = NodesIn(2);
   Add(layout, "t", 2, {1}, 100 * kMiB);
