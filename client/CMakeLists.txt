@@ -9,8 +9,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GRE
   target_compile_options(jangada_client_grpc PRIVATE -Wno-free-nonheap-object)  # a false alarm for vectors of one element
 endif()
 add_library(jangada_client_admin OBJECT
-  admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/maintenance.cc admin/queues.cc admin/quotas.cc
-  admin/recovery.cc admin/security.cc admin/transactions.cc admin/trash.cc)
+  admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/maintenance.cc admin/partition_states.cc
+  admin/queues.cc admin/quotas.cc admin/recovery.cc admin/security.cc admin/transactions.cc admin/trash.cc)
 target_link_libraries(jangada_client_admin PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
@@ -53,7 +53,8 @@ target_link_libraries(jangada_cli_records PRIVATE jangada_options jangada_client
 target_precompile_headers(jangada_cli_records REUSE_FROM jangada_std_headers)
 jangada_library(jangada_cli COLD
   SOURCES
-    cli/balance/balance_plan.cc cli/balance/moves.cc cli/bench/bench_options.cc cli/command_line.cc cli/commands/acl_command.cc
+    cli/balance/balance_plan.cc cli/balance/move_window.cc cli/balance/moves.cc
+    cli/bench/bench_options.cc cli/command_line.cc cli/commands/acl_command.cc
     cli/commands/balance_command.cc cli/commands/cluster_command.cc cli/commands/cluster_status_command.cc
     cli/commands/compact_command.cc cli/commands/config_command.cc cli/commands/consume_row.cc cli/commands/erase_command.cc
     cli/commands/erasing_changes.cc

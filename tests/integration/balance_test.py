@@ -138,6 +138,22 @@ class GrowthTest(ClusterTest):
         self.assertEqual(sorted(self.ask("consume t").splitlines()), sorted(records))
 
 
+class BulkTest(ClusterTest):
+    def test_small_moves_begin_together(self) -> None:
+        self.begin(1)
+        self.ask("topic create t --partitions 60")
+        self.join(2)
+        with subprocess.Popen([BIN / "jangada", "-b", self.cluster.address(1), "cluster", "balance"],
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as balance:
+            assert balance.stdout is not None
+            self.assertTrue(any(line.startswith("1 of 30 moves") for line in balance.stdout))
+            balance.kill()
+        begun = sum(one["desired_replicas"] == [2] for one in self.json("partition list t")["partitions"])
+        self.assertGreater(begun, 2 * 8)
+        self.ask("cluster balance")
+        self.assertEqual(self.voters("t"), {1: 30, 2: 30})
+
+
 class ShrinkTest(ClusterTest):
     def test_a_refused_number_leaves_the_topic_as_it_was(self) -> None:
         self.begin(3)

@@ -1,11 +1,16 @@
 #include "client/cli/balance/moves.h"
 
 #include <algorithm>
+#include <atomic>
+#include <functional>
 #include <list>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include "client/admin/maintenance.h"
+#include "client/admin/partition_states.h"
+#include "client/cli/balance/move_window.h"
 #include "client/cli/output/partition_report.h"
 #include "client/cli/output/sentences.h"
 #include "client/cli/parser/values.h"
@@ -16,8 +21,8 @@ namespace {
 
 constexpr int64_t kLookAtMovesEveryUs = 200'000;
 constexpr int64_t kCallTimeoutMs = 5'000;
-/// Moves that copy nothing are cheap, and the nodes pace their hand-overs themselves.
-constexpr size_t kFreeMovesAtOnce = 32;
+/// Each call waits for a commit of the controller, and those that come together share one.
+constexpr size_t kCallsAtOnce = 16;
 /// Well within the lease of a copy rate.
 constexpr int64_t kRenewEveryUs = 2'000'000;
 /// For a change to reach a partition's leader; also for a preferred leader to take over, which the
@@ -57,6 +62,9 @@ class Mover {
         layout_(layout),
         moves_(moves),
         limits_(limits),
+        window_(layout, limits.rate.value,
+                limits.parallel > 0 ? std::optional<int64_t>(limits.parallel) : std::nullopt,
+                NowUs()),
         progress_(context.output) {
     for (const Move& move : moves) total_bytes_ += move.copy_bytes;
   }
@@ -71,7 +79,7 @@ class Mover {
       if (stepped.ok()) {
         answered_us = NowUs();
       } else if (!MayPass(stepped.error()) || NowUs() - answered_us > kSilenceUs) {
-        return next_ == 0 ? stepped.error() : Unfinished(stepped.error());
+        return done_ == 0 && under_way_.empty() ? stepped.error() : Unfinished(stepped.error());
       }
       if (progress_.Due()) progress_.Show(Done() + waits_for_);
       if (context_.timeout_given && NowUs() - began_us >= context_.timeout_ms * 1000) {
@@ -87,69 +95,112 @@ class Mover {
  private:
   struct Active {
     const Move* move = nullptr;
+    MoveWindow::Kind kind = MoveWindow::Kind::kFree;
+    int32_t leader = 0;          // when it was last looked at
+    bool has_old_limit = false;  // an earlier command began it, perhaps at a lower rate
     int64_t began_us = 0;
     int64_t arrived_us = 0;
   };
-  using States = std::map<TopicPartition, PartitionStateView>;
 
-  Status Step() {
-    if (moves_.empty()) return {};
-    TRY_ASSIGN(States states, Look());
-    TRY(Follow(states));
-    const size_t end = EndOfNextBatch(states);
-    if (end > next_ || NowUs() >= renew_us_) LimitRates(end, states);
-    for (; next_ < end; ++next_) {
-      const Move& move = moves_[next_];
-      const std::vector<int32_t>& desired = states[move.where].desired_replicas;
-      if (desired != move.from && desired != move.to) return ChangedMeanwhile(move);
-      TRY(context_.client.MovePartition(move.where, move.to, kCallTimeoutMs));
-      active_.push_back({&move, NowUs()});
-    }
-    if (waits_for_.empty() && end < moves_.size() && states.contains(moves_[end].where))
-      waits_for_ = WaitsFor(states.at(moves_[end].where));
-    return {};
+  static bool NeedsRate(const Active* one) {
+    return one->kind == MoveWindow::Kind::kLimited || one->has_old_limit;
   }
 
-  /// At the moves under way, and those that come next.
-  Result<States> Look() const {
-    std::set<std::string> topics;
-    for (const Active& one : active_) topics.insert(one.move->where.topic);
-    for (size_t i = next_; i < std::min(next_ + kFreeMovesAtOnce, moves_.size()); ++i) {
-      topics.insert(moves_[i].where.topic);
+  Status Step() {
+    TRY(Follow());
+    for (; next_ < moves_.size(); ++next_) {
+      const auto kind = window_.Admit(moves_[next_], NowUs());
+      if (!kind) break;
+      admitted_.push_back({&moves_[next_], *kind});
     }
-    TRY_ASSIGN(const auto found,
-               context_.client.DescribePartitions({topics.begin(), topics.end()}, kCallTimeoutMs));
-    States states;
-    for (const PartitionStateView& state : found) states[state.where] = state;
-    if (next_ < moves_.size() && !states.contains(moves_[next_].where))
-      return ChangedMeanwhile(moves_[next_]);
+    TRY_ASSIGN(const std::vector<Active*> ready, FindReady());
+    if (std::ranges::any_of(ready, NeedsRate) || NowUs() >= renew_us_) LimitRates(ready);
+    return Begin(ready);
+  }
+
+  Result<PartitionStates> Look(std::list<Active>& some) const {
+    std::vector<TopicPartition> partitions;
+    for (const Active& one : some) partitions.push_back(one.move->where);
+    TRY_ASSIGN(PartitionStates states,
+               DescribeEachPartition(context_.client, partitions, kCallTimeoutMs));
+    for (Active& one : some) one.leader = states[one.move->where].leader;
     return states;
   }
 
-  Status Follow(States& states) {
+  Status Follow() {
+    TRY_ASSIGN(const PartitionStates states, Look(under_way_));
     waits_for_.clear();
-    for (auto one = active_.begin(); one != active_.end();) {
+    for (auto one = under_way_.begin(); one != under_way_.end();) {
       const Move& move = *one->move;
-      const PartitionStateView& state = states[move.where];
+      const PartitionStateView& state = states.at(move.where);
       if (state.desired_replicas != move.to && NowUs() - one->began_us > kSettleUs)
         return ChangedMeanwhile(move);
-      if (one->arrived_us == 0 && HasArrived(state, move.to)) one->arrived_us = NowUs();
+      if (one->arrived_us == 0 && HasArrived(state, move.to)) {
+        one->arrived_us = NowUs();
+        window_.OnArrived(move, one->kind, one->arrived_us);
+        if (one->kind == MoveWindow::Kind::kLimited) renew_us_ = 0;  // the others get its share
+      }
       const bool led = state.from_leader && state.leader == move.to.front();
       if (one->arrived_us == 0 || (!led && NowUs() - one->arrived_us < kSettleUs)) {
         if (waits_for_.empty()) waits_for_ = WaitsFor(state);
         ++one;
         continue;
       }
-      one = active_.erase(one);
+      window_.OnDone(one->kind);
+      one = under_way_.erase(one);
       ++done_;
       done_bytes_ += move.copy_bytes;
-      renew_us_ = 0;  // the others get its share
       if (context_.output.json) continue;
       progress_.Wipe();
       TRY(context_.output.Print(Done() + ": " + Shown(move.where) + " is on " +
                                 JoinNumbers(move.to) +
                                 (led ? "\n" : "; the first leads it once it can\n")));
     }
+    return {};
+  }
+
+  /// The admitted moves that can begin now.
+  Result<std::vector<Active*>> FindReady() {
+    TRY_ASSIGN(const PartitionStates states, Look(admitted_));
+    std::vector<Active*> ready;
+    for (Active& one : admitted_) {
+      const Move& move = *one.move;
+      const PartitionStateView& state = states.at(move.where);
+      const bool has_begun = state.desired_replicas == move.to;
+      if (!has_begun && state.desired_replicas != move.from) return ChangedMeanwhile(move);
+      // Only a leader can carry a move out, and until then status would count the wrong replicas.
+      if (state.from_leader || has_begun) {
+        one.has_old_limit = has_begun && move.copies > 0;
+        ready.push_back(&one);
+      } else if (waits_for_.empty()) {
+        waits_for_ = WaitsFor(state);
+      }
+    }
+    return ready;
+  }
+
+  /// What is left after an error, or when the rates are due for renewal, stays admitted.
+  Status Begin(const std::vector<Active*>& ready) {
+    const int64_t until_us = NowUs() + kRenewEveryUs;
+    std::vector<Status> outcomes(std::min(ready.size(), kCallsAtOnce));
+    std::atomic<size_t> next = 0;
+    std::vector<std::thread> callers;
+    for (Status& outcome : outcomes) {
+      callers.emplace_back([&] {
+        for (size_t i = next++; i < ready.size(); i = next++) {
+          const Move& move = *ready[i]->move;
+          outcome = context_.client.MovePartition(move.where, move.to, kCallTimeoutMs);
+          if (outcome.ok()) ready[i]->began_us = NowUs();
+          if (!outcome.ok() || NowUs() >= until_us) next = ready.size();
+          if (!outcome.ok()) return;
+        }
+      });
+    }
+    for (std::thread& caller : callers) caller.join();
+    const auto has_begun = [](const Active& one) { return one.began_us != 0; };
+    std::ranges::copy_if(admitted_, std::back_inserter(under_way_), has_begun);
+    admitted_.remove_if(has_begun);
+    for (const Status& outcome : outcomes) TRY(outcome);
     return {};
   }
 
@@ -165,38 +216,25 @@ class Mover {
     return {};
   }
 
-  size_t EndOfNextBatch(const States& states) const {
-    size_t end = next_;
-    for (; end < moves_.size() && states.contains(moves_[end].where); ++end) {
-      const size_t most =
-          moves_[end].copies == 0 ? kFreeMovesAtOnce : static_cast<size_t>(limits_.parallel);
-      if (active_.size() + end - next_ >= most) break;
-      // Only a leader can carry a move out, and until then status would count the wrong replicas.
-      const PartitionStateView& state = states.at(moves_[end].where);
-      if (!state.from_leader && state.desired_replicas != moves_[end].to) break;
+  /// Shares the rate among the limited moves: those under way, and those that are about to begin.
+  /// Every old replica is told, since any of them may come to lead; one that does not answer is
+  /// tried again at the renewal.
+  void LimitRates(std::vector<Active*> copying) {
+    for (Active& one : under_way_) {
+      if (one.arrived_us == 0) copying.push_back(&one);
     }
-    return end;
-  }
-
-  /// Shares the rate among the moves under way and those up to `end`. Every old replica is told,
-  /// since any of them may come to lead; one that does not answer is tried again at the renewal.
-  void LimitRates(size_t end, States& states) {
-    std::vector<const Move*> copying;
-    for (const Active& one : active_) {
-      if (one.arrived_us == 0) copying.push_back(one.move);
-    }
-    for (size_t i = next_; i < end; ++i) copying.push_back(&moves_[i]);
-    std::erase_if(copying, [](const Move* move) { return move->copies == 0; });
+    std::erase_if(copying, std::not_fn(NeedsRate));
     int64_t copies = 0;
-    for (const Move* move : copying) copies += move->copies;
+    for (const Active* one : copying) copies += one->move->copies;
     std::set<int32_t> silent;
-    for (const Move* move : copying) {
+    for (Active* one : copying) {
+      one->has_old_limit = false;
       const int64_t share = std::max<int64_t>(limits_.rate.value / copies, 1);
-      for (const int32_t id : move->from) {
+      for (const int32_t id : one->move->from) {
         if (silent.contains(id) || !layout_.nodes.contains(id)) continue;
         const NodeView& node = layout_.nodes.at(id).view;
-        if (!node.live && states[move->where].leader != id) continue;
-        if (!calls_.LimitCopyRate(node, move->where, share).ok()) silent.insert(id);
+        if (!node.live && one->leader != id) continue;
+        if (!calls_.LimitCopyRate(node, one->move->where, share).ok()) silent.insert(id);
       }
     }
     renew_us_ = NowUs() + kRenewEveryUs;
@@ -218,10 +256,12 @@ class Mover {
   const Layout& layout_;
   const std::vector<Move>& moves_;
   const MoveLimits limits_;
+  MoveWindow window_;
   MaintenanceCalls calls_{context_.client, kCallTimeoutMs};
   Progress progress_;
-  std::list<Active> active_;
-  size_t next_ = 0;  // the first move that has not begun
+  size_t next_ = 0;             // the first move that the window has not admitted
+  std::list<Active> admitted_;  // and not begun
+  std::list<Active> under_way_;
   size_t done_ = 0;
   int64_t done_bytes_ = 0;
   int64_t total_bytes_ = 0;

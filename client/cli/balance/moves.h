@@ -1,4 +1,4 @@
-// Reads a cluster's layout, and carries out a plan of moves: a few at a time, at a bounded rate.
+// Reads a cluster's layout, and carries out a plan of moves at a bounded rate (move_window.h).
 // Each move is complete in itself, so an interrupted plan leaves a sound cluster. Blocks; one
 // thread.
 #pragma once
@@ -13,7 +13,7 @@ namespace jangada::client {
 
 struct MoveLimits {
   ByteCount rate{50 << 20};  // a second, of all copies together
-  int32_t parallel = 8;      // partitions that are copied at once
+  int32_t parallel = 0;      // partitions that are copied at once; 0: not given
 };
 
 /// --rate SIZE

@@ -68,13 +68,17 @@ std::string Summary(const BalancePlan& plan, const MoveLimits& limits) {
 }
 
 /// What an interrupted command began is followed to its end, too, and limited again.
-Status AddMovesUnderWay(const Context& context, const std::vector<std::string>& topics,
-                        std::vector<Move>* moves) {
+Status AddMovesUnderWay(const Context& context, const Layout& layout,
+                        const std::vector<std::string>& topics, std::vector<Move>* moves) {
   TRY_ASSIGN(const auto states, context.client.DescribePartitions(topics, context.timeout_ms));
   for (const PartitionStateView& state : states) {
     if (!state.reassigning || std::ranges::count(*moves, state.where, &Move::where) > 0) continue;
-    const int64_t learners = std::ranges::count(state.replicas, false, &ReplicaStateView::voter);
-    moves->insert(moves->begin(), {state.where, VotersOf(state), state.desired_replicas, learners});
+    Move move{state.where, VotersOf(state), state.desired_replicas};
+    move.copies = std::ranges::count_if(
+        move.to, [&move](int32_t node) { return std::ranges::count(move.from, node) == 0; });
+    const auto known = std::ranges::find(layout.partitions, state.where, &Layout::Partition::where);
+    if (known != layout.partitions.end()) move.copy_bytes = move.copies * known->bytes;
+    moves->insert(moves->begin(), std::move(move));
   }
   return {};
 }
@@ -90,7 +94,7 @@ Status Balance(const Context& context, const BalanceOptions& options) {
                      ": balance when it is in service, or out of the cluster"};
   }
   BalancePlan plan = PlanBalance(layout, options.topics, options.leaders_only);
-  if (!options.leaders_only) TRY(AddMovesUnderWay(context, options.topics, &plan.moves));
+  if (!options.leaders_only) TRY(AddMovesUnderWay(context, layout, options.topics, &plan.moves));
   const Output& output = context.output;
   if (!output.json)
     TRY(output.Print(MoveTable(plan, options, output.color) +
@@ -189,7 +193,7 @@ Result<ReplicaChange> PrepareReplicaChange(const Context& context,
     TRY(Confirm(context, "keep only " + Counted(replicas, "replica") + " of each partition of " +
                              which + "?"));
   }
-  TRY(AddMovesUnderWay(context, names, &plan.moves));
+  TRY(AddMovesUnderWay(context, layout, names, &plan.moves));
   return ReplicaChange{std::move(names), replicas, std::move(layout), std::move(plan)};
 }
 
@@ -205,40 +209,42 @@ Status AlterReplicas(const Context& context, const ReplicaChange& change,
 
 Command BalanceRow() {
   const auto options = std::make_shared<BalanceOptions>();
-  return {
-      .name = "balance",
-      .about = "Rebalance the nodes: even out leaders within each topic, then replicas by bytes",
-      .more =
-          "Prints a plan, asks on a terminal (--yes answers beforehand), and follows the moves "
-          "until they are done or a given --timeout is over. Partitions serve throughout and "
-          "stay spread over racks. After an interruption the moves that have begun continue; "
-          "repeat the command for the rest.",
-      .arguments = {{.names = "TOPIC",
-                     .target = &options->topics,
-                     .help = "Move only these topics' partitions (default: all)",
-                     .completion = Completion::kTopics}},
-      .options = {{.names = "--dry-run",
-                   .target = &options->dry_run,
-                   .help = "Print the plan, change nothing"},
-                  {.names = "--leaders-only",
-                   .target = &options->leaders_only,
-                   .help = "Change preferred leaders only, which copies nothing"},
-                  RateOption(&options->limits),
-                  {.names = "--parallel",
-                   .value = "N",
-                   .target = &options->limits.parallel,
-                   .help = "Copy at most so many partitions at once",
-                   .at_least = 1}},
-      .examples = {{"What would move", "jangada cluster balance --dry-run"},
-                   {"Fill a new node slowly", "jangada cluster balance --rate 10MiB"}},
-      .json = R"({"applied": "boolean",
+  return {.name = "balance",
+          .about =
+              "Rebalance the nodes: even out leaders within each topic, then replicas by bytes and "
+              "number",
+          .more =
+              "Prints a plan, asks on a terminal (--yes answers beforehand), and follows the moves "
+              "until they are done or a given --timeout is over. Partitions serve throughout and "
+              "stay spread over racks. After an interruption the moves that have begun continue; "
+              "repeat the command for the rest.",
+          .arguments = {{.names = "TOPIC",
+                         .target = &options->topics,
+                         .help = "Move only these topics' partitions (default: all)",
+                         .completion = Completion::kTopics}},
+          .options = {{.names = "--dry-run",
+                       .target = &options->dry_run,
+                       .help = "Print the plan, change nothing"},
+                      {.names = "--leaders-only",
+                       .target = &options->leaders_only,
+                       .help = "Change preferred leaders only, which copies nothing"},
+                      RateOption(&options->limits),
+                      {.names = "--parallel",
+                       .value = "N",
+                       .target = &options->limits.parallel,
+                       .help = "Copy at most so many partitions at once",
+                       .at_least = 1,
+                       .default_text = "8 large ones, or many small ones"}},
+          .examples = {{"What would move", "jangada cluster balance --dry-run"},
+                       {"Fill a new node slowly", "jangada cluster balance --rate 10MiB"}},
+          .json = R"({"applied": "boolean",
  "moves": [{"topic": "string", "partition": "integer", "from": ["integer"], "to": ["integer"],
             "copy_bytes": "integer"}],
  "nodes": [{"node": "integer",
             "before": {"leaders": "integer", "replicas": "integer", "bytes": "integer"},
             "after": {"leaders": "integer", "replicas": "integer", "bytes": "integer"}}]})",
-      .also = {"rebalance", "spread"},
-      .run = [options](const Context& context) { return Balance(context, *options); }};
+          .also = {"rebalance", "spread"},
+          .run = [options](const Context& context) { return Balance(context, *options); }};
 }
 
 }  // namespace jangada::client
