@@ -69,14 +69,16 @@ struct ReplicaTally {
   size_t expected = 0;
   size_t missing = 0;     // not started
   size_t repairing = 0;   // damaged
+  size_t joining = 0;     // new here, and being copied
   size_t leaderless = 0;  // know no leader
   size_t behind = 0;      // have many committed entries left to apply
 
-  bool in_sync() const { return missing + repairing + leaderless + behind == 0; }
+  bool in_sync() const { return missing + repairing + joining + leaderless + behind == 0; }
   void Add(const ReplicaTally& other) {
     expected += other.expected;
     missing += other.missing;
     repairing += other.repairing;
+    joining += other.joining;
     leaderless += other.leaderless;
     behind += other.behind;
   }

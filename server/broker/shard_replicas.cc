@@ -24,6 +24,9 @@ ReplicaTally TallyOf(const ReplicatedLog* replica, bool in_trash) {
   const ReplicaVitals vitals = replica->vitals();
   // A deleted topic that has lost its majority keeps no node from being ready.
   if (in_trash && !vitals.has_leader) return {.expected = 1};
+  // To Raft a new replica is one in repair: it may have been here before, and have voted.
+  if (vitals.repairing && replica->counters().damage_found == 0)
+    return {.expected = 1, .joining = 1};
   if (vitals.repairing) return {.expected = 1, .repairing = 1};
   if (!vitals.has_leader) return {.expected = 1, .leaderless = 1};
   return {.expected = 1, .behind = vitals.lag_entries > kSmallLagEntries ? 1U : 0U};

@@ -39,6 +39,7 @@ std::vector<std::string> ReasonsNotReady(const NodeLook& look) {
   const ReplicaTally& tally = look.replicas;
   AddReplicas(reasons, tally, tally.missing, "have not started.");
   AddReplicas(reasons, tally, tally.repairing, "were damaged and are being repaired.");
+  AddReplicas(reasons, tally, tally.joining, "are new here, and are being copied.");
   AddReplicas(reasons, tally, tally.leaderless, "know no leader.");
   // The leaders' answers would count the replicas above a second time.
   AddReplicas(reasons, tally, tally.in_sync() ? look.not_caught_up : tally.behind,

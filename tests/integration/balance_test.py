@@ -153,6 +153,19 @@ class BulkTest(ClusterTest):
         self.ask("cluster balance")
         self.assertEqual(self.voters("t"), {1: 30, 2: 30})
 
+    def test_a_replica_that_is_being_copied_is_not_called_damaged(self) -> None:
+        self.begin(2)
+        self.ask("topic create t --assignment 1")
+        self.ask("produce t", data="\n".join(f"{number} {'x' * 1000}" for number in range(4000)))
+        with subprocess.Popen([BIN / "jangada", "-b", self.cluster.address(1), "topic", "alter", "t", "--replicas", "2",
+                               "--rate", "1KB"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as alter:
+            try:
+                self.eventually(lambda: "are new here" in (log := self.cluster.members[2].log.read_text())
+                                or "damaged" in log, True)
+            finally:
+                alter.terminate()
+        self.assertNotIn("damaged", self.cluster.members[2].log.read_text())
+
 
 class ShrinkTest(ClusterTest):
     def test_a_refused_number_leaves_the_topic_as_it_was(self) -> None:

@@ -49,12 +49,14 @@ TEST(ReadinessTest, ADiskThatHangsIsSaidAtOnce) {
 
 TEST(ReadinessTest, EveryKindOfReplicaTroubleIsCounted) {
   NodeLook look = Good();
-  look.replicas = {.expected = 40, .missing = 1, .repairing = 2, .leaderless = 3, .behind = 4};
+  look.replicas = {
+      .expected = 40, .missing = 1, .repairing = 2, .joining = 5, .leaderless = 3, .behind = 4};
   look.controller_behind = true;
   EXPECT_THAT(ReasonsNotReady(look),
               ElementsAre("The node has not caught up with the controller's log.",
                           "1 of its 40 replicas have not started.",
                           "2 of its 40 replicas were damaged and are being repaired.",
+                          "5 of its 40 replicas are new here, and are being copied.",
                           "3 of its 40 replicas know no leader.",
                           "4 of its 40 replicas have not caught up with their leaders."));
 }
