@@ -400,6 +400,12 @@ void ReplicaManager::ProposeMembership(GroupId group, raft::MembershipTarget tar
        });
 }
 
+void ReplicaManager::LimitCopyRate(GroupId group, int64_t bytes_per_second, int64_t lease_us) {
+  With(group, [bytes_per_second, lease_us](ReplicatedLog* replicated) {
+    if (replicated != nullptr) replicated->replica().LimitCopyRate(bytes_per_second, lease_us);
+  });
+}
+
 void ReplicaManager::TransferLeadership(GroupId group, NodeId to, Callback<Status> done) {
   With(group, [this, to, done = std::move(done)](ReplicatedLog* replicated) mutable {
     Status status =

@@ -130,6 +130,7 @@ class ReplicaManager final : public LocalReplicas {
   void ProposeMembership(GroupId group, raft::MembershipTarget target,
                          Callback<Status> done) override;
   void TransferLeadership(GroupId group, NodeId to, Callback<Status> done) override;
+  void LimitCopyRate(GroupId group, int64_t bytes_per_second, int64_t lease_us) override;
 
  private:
   PartitionOptions PartitionOptionsOf(const TopicInfo& topic, const TopicPartition& where,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/cluster/cluster_clock.h"
+#include "server/cluster/move_throttles.h"
 #include "server/cluster/queue_set.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/cluster_changes.h"
@@ -153,6 +154,7 @@ Bytes EncodeImage(const ClusterMetadata& metadata) {
   image.headers_true_from_ms = metadata.headers_true_from_ms;
   image.next_group = metadata.next_group;
   image.cluster_configs = metadata.cluster_configs;
+  EraseMoveThrottles(&image.cluster_configs);
   image.quotas = metadata.quotas;
   image.queues = metadata.queues;
   if (metadata.security) {

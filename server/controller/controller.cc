@@ -373,6 +373,10 @@ void Controller::ReportSettled(GroupId group, uint64_t revision, Callback<Status
                         });
 }
 
+void Controller::UnmarkMoves(ClusterConfigChanges marks, Callback<Status> done) {
+  Submit(request::AlterClusterConfigs{{}, std::move(marks)}, std::move(done));
+}
+
 void Controller::OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply) {
   if (call.method == kReadBarrierMethod) {
     if (!impl_->leader || impl_->stopped) return reply(NoControllerReplica());

@@ -151,6 +151,7 @@ class Controller final : public MachineListener, public ReconcilerFront {
   Uuid disk_id() const override;
   uint64_t replay_until() const override;
   void ReportSettled(GroupId group, uint64_t revision, Callback<Status> done) override;
+  void UnmarkMoves(ClusterConfigChanges marks, Callback<Status> done) override;
 
   struct Impl;
 

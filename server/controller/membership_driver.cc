@@ -37,6 +37,16 @@ bool IsMajorityOf(const Nodes& voters, const std::function<bool(NodeId)>& is_so)
 
 }  // namespace
 
+bool HasMember(const raft::Membership& membership, NodeId node) {
+  return Contains(membership.voters, node) || Contains(membership.outgoing, node) ||
+         Contains(membership.learners, node);
+}
+
+bool IsFinal(const raft::RaftStatus& status) {
+  const raft::Membership& membership = status.membership.membership;
+  return status.membership_committed && !membership.voters.empty() && membership.outgoing.empty();
+}
+
 bool IsCaughtUp(const raft::RaftStatus& status, NodeId node) {
   for (const raft::PeerStatus& peer : status.peers) {
     if (peer.node != node) continue;

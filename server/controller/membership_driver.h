@@ -30,6 +30,11 @@ struct StepTransfer {
 };
 using MembershipStep = std::variant<StepNone, StepWait, StepPropose, StepTransfer>;
 
+bool HasMember(const raft::Membership& membership, NodeId node);
+
+/// In force, committed, not a step on the way: it says for certain who belongs.
+bool IsFinal(const raft::RaftStatus& status);
+
 /// A learner this close to the leader's end, in entries, may become a voter.
 inline constexpr raft::Index kMayVoteWithin = 256;
 

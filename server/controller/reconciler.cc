@@ -36,17 +36,8 @@ constexpr int64_t kShortestLeadershipUs = 5'000'000;
 constexpr size_t kReplicasPerTransfer = 64;
 constexpr size_t kMostTransfersPerRound = 256;
 constexpr size_t kReplicasPerStep = 16;
-
-bool HasMember(const raft::Membership& membership, NodeId node) {
-  return Contains(membership.voters, node) || Contains(membership.outgoing, node) ||
-         Contains(membership.learners, node);
-}
-
-/// In force, committed, not a step on the way: it says for certain who belongs.
-bool IsFinal(const raft::RaftStatus& status) {
-  const raft::Membership& membership = status.membership.membership;
-  return status.membership_committed && !membership.voters.empty() && membership.outgoing.empty();
-}
+/// Of a throttled copy: renewed in each round, and soon over once the throttle is lifted.
+constexpr int64_t kThrottleLeaseUs = 3'000'000;
 
 }  // namespace
 
@@ -60,7 +51,7 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
 
   // Owned by the executor.
   ClusterMetadataPtr metadata = std::make_shared<const ClusterMetadata>();
-  bool acted = false;           // on some metadata: from then on only what changed is looked at
+  bool acted = false;           // on some metadata
   std::set<GroupId> on_disk;    // data here, not running: no metadata has told its topic yet
   std::set<GroupId> running;    // commanded to start
   std::set<GroupId> led;        // led here
@@ -82,6 +73,7 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
 
   void ArmTimer();
   void Round();
+  void ThrottleCopies();
 
   // metadata -> replicas
   void OnMetadata(ClusterMetadataPtr next);
@@ -134,6 +126,7 @@ void Reconciler::Impl::ArmTimer() {
 
 void Reconciler::Impl::Round() {
   ++rounds;
+  ThrottleCopies();
   const bool has_room = context.host.HasRoom();
   if (has_room || rounds % 2 == 0) {  // what is led and unsettled must be asked for both
     AskInTurns(unsettled, &last_looked_at, &Impl::OnUnsettledStatus);
@@ -145,15 +138,18 @@ void Reconciler::Impl::Round() {
   ArmTimer();
 }
 
+void Reconciler::Impl::ThrottleCopies() {
+  for (const auto& [group, rate] : ThrottledCopyRates(*metadata, options.self, led))
+    context.host.LimitCopyRate(group, rate, kThrottleLeaseUs);
+}
+
 // ---- metadata -> replicas ----
 
 void Reconciler::Impl::OnMetadata(ClusterMetadataPtr next) {
   const NodeInfo* self = next->FindNode(options.self);
   if (self == nullptr || self->disk_id != context.settle.disk_id()) return;
   if (next->version < context.settle.replay_until()) return;
-  const ClusterMetadataPtr before = acted ? std::exchange(metadata, next) : metadata;
-  metadata = std::move(next);
-  acted = true;
+  const ClusterMetadataPtr before = std::exchange(metadata, std::move(next));
 
   // A topic is recognised by its first group: in and out of the trash its name does not tell.
   std::vector<TopicPtr> changed;
@@ -172,6 +168,7 @@ void Reconciler::Impl::OnMetadata(ClusterMetadataPtr next) {
   for (const GroupId group : std::vector<GroupId>(on_disk.begin(), unknown)) {
     if (!IsPartition(group)) DropGroup(group);
   }
+  if (!std::exchange(acted, true)) ThrottleCopies();  // a replica may lead before the next round
 }
 
 void Reconciler::Impl::ReconcileTopic(const TopicPtr& before, const TopicPtr& topic) {
@@ -283,13 +280,15 @@ void Reconciler::Impl::OnUnsettledStatus(GroupId group,
 }
 
 void Reconciler::Impl::OnSettled(GroupId group, const PartitionInfo& partition) {
-  if (partition.leaving.empty()) {
+  ClusterConfigChanges marks = UnmarkSettledMoves(*metadata, partition);
+  if (partition.leaving.empty() && marks.empty()) {
     unsettled.erase(group);
     return;
   }
-  busy.insert(group);  // it stays unsettled until metadata shows that nobody is leaving
-  context.settle.ReportSettled(group, partition.revision,
-                               Then(&Impl::OnStepDone, group, "report settled"));
+  busy.insert(group);  // it stays unsettled until metadata shows that the move has ended
+  const auto done = Then(&Impl::OnStepDone, group, "report settled");
+  if (partition.leaving.empty()) return context.settle.UnmarkMoves(std::move(marks), done);
+  context.settle.ReportSettled(group, partition.revision, done);
 }
 
 void Reconciler::Impl::ReturnLeaderships() {

@@ -18,6 +18,7 @@
 #include "base/result.h"
 #include "raft/raft.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/cluster/move_throttles.h"
 #include "server/controller/liveness.h"
 #include "server/replication/transport.h"
 
@@ -59,6 +60,8 @@ class LocalReplicas {
   virtual void ProposeMembership(GroupId group, raft::MembershipTarget target,
                                  Callback<Status> done) = 0;
   virtual void TransferLeadership(GroupId group, NodeId to, Callback<Status> done) = 0;
+  /// See Replica::LimitCopyRate.
+  virtual void LimitCopyRate(GroupId group, int64_t bytes_per_second, int64_t lease_us) = 0;
 };
 
 /// What the reconciler needs of the controller's front; Controller is it.
@@ -74,6 +77,8 @@ class ReconcilerFront {
   virtual uint64_t replay_until() const = 0;
   /// Tells the controller's leader that the group's committed membership is the desired one.
   virtual void ReportSettled(GroupId group, uint64_t revision, Callback<Status> done) = 0;
+  /// Erases the marks of moves that have ended (move_throttles.h).
+  virtual void UnmarkMoves(ClusterConfigChanges marks, Callback<Status> done) = 0;
 };
 
 class Reconciler {

@@ -16,6 +16,7 @@
 #include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
+#include "server/cluster/move_throttles.h"
 #include "server/kafka/referrals.h"
 #include "server/kafka/request_meter.h"
 #include "server/kafka/sequence_gaps.h"
@@ -57,6 +58,10 @@ struct KafkaOptions {
   /// An error closes the connection of any request, so that its client turns to another node. May
   /// be empty.
   std::function<Status()> check_serving = {};
+  /// Stores what the plan makes of metadata that is current. Empty: reassignments are not
+  /// throttled.
+  using ThrottlePlan = std::function<ClusterConfigChanges(const ClusterMetadata&)>;
+  std::function<void(ThrottlePlan, Callback<Status>)> change_throttles = {};
 };
 
 struct HandlerContext {

@@ -29,6 +29,7 @@
 #include "server/node/adapters/local_recovery.h"
 #include "server/node/adapters/local_sampler.h"
 #include "server/node/adapters/local_security.h"
+#include "server/node/adapters/throttle_changer.h"
 #include "server/node/checks/option_report.h"
 #include "server/node/checks/self_check.h"
 #include "server/node/identity/log_presence.h"
@@ -390,7 +391,8 @@ Status Node::Impl::OpenListeners() {
                           .throttle = &throttle,
                           .quota_admin = local_quotas.get(),
                           .workers = &workers,
-                          .check_serving = [this] { return services->CheckServing(); }});
+                          .check_serving = [this] { return services->CheckServing(); },
+                          .change_throttles = ThrottleChanger(services->broker())});
   SetTopicDefaults(config, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;

@@ -1,6 +1,6 @@
 // DescribeConfigs, key 32, v0 to v4, on any node. A topic's or a share group's settings, each with
-// where its value comes from; of a node only what tells clients about its APIs. A topic
-// that is or was a mirror also tells its MirrorState, to a client that names those keys.
+// where its value comes from; of a node its throttles, and what tells clients about its APIs. A
+// topic that is or was a mirror also tells its MirrorState, to a client that names those keys.
 #include <algorithm>
 #include <array>
 #include <map>
@@ -99,6 +99,22 @@ void DescribeNode(const Call<DescribeConfigsRequest>& call, const Resource& aske
   }
 }
 
+/// Only those that are set, as in Kafka.
+void DescribeThrottles(const ClusterMetadata& metadata, const Resource& asked,
+                       DescribeConfigsResponse::Result* result) {
+  for (const std::string_view name : kThrottles) {
+    ConfigSource source = ConfigSource::kDynamicBroker;
+    auto set = metadata.cluster_configs.find(ThrottleKey(name, NodeOfResource(asked.name)));
+    if (asked.name.empty() || set == metadata.cluster_configs.end()) {
+      source = ConfigSource::kDynamicDefaultBroker;
+      set = metadata.cluster_configs.find(ThrottleKey(name, std::nullopt));
+    }
+    if (set == metadata.cluster_configs.end() || !IsWanted(asked, std::string(name))) continue;
+    result->configs.push_back(
+        {.name = std::string(name), .value = set->second, .source = source, .type = kLong});
+  }
+}
+
 void DescribeMirrorState(const MirrorState& mirror, const Resource& asked,
                          DescribeConfigsResponse::Result* result) {
   if (mirror.generation == 0 || !asked.keys || asked.keys->empty()) return;
@@ -127,6 +143,7 @@ DescribeConfigsResponse::Result Describe(const Call<DescribeConfigsRequest>& cal
   }
   if (asked.type == ResourceType::kBroker) {
     DescribeNode(call, asked, &result);
+    DescribeThrottles(*call.broker().metadata(), asked, &result);
     return result;
   }
   if (asked.type == ResourceType::kGroup) {

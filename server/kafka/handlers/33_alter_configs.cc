@@ -46,6 +46,9 @@ void HandleAlterConfigs(Call<AlterConfigsRequest> call) {
     if (asked.type == ResourceType::kGroup && queue != nullptr) {
       for (const auto& [name, value] : queue->configs) resource.changes[name] = std::nullopt;
     }
+    if (asked.type == ResourceType::kBroker) {
+      for (const std::string_view name : kThrottles) resource.changes[std::string(name)] = {};
+    }
     for (const AlterConfigsRequest::Config& config : asked.configs) {
       resource.changes[config.name] = config.value;
     }

@@ -1,7 +1,8 @@
 // AlterPartitionReassignments, key 45, v0 and v1, on any node: each partition moves by joint
 // consensus, and the answer comes when the move is decided, not when it is done
-// (ListPartitionReassignments).
+// (ListPartitionReassignments). The moves are marked first, so that throttles apply to them.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct AlterReassignmentsWork {
       : call(std::move(its_call)) {}
   Call<AlterPartitionReassignmentsRequest> call;
   AlterPartitionReassignmentsResponse response;
+  ClusterConfigChanges marks;
 };
 
 void Take(const Status& moved, ReassignedPartition* answer) {
@@ -85,10 +87,16 @@ void GiveUpMove(Broker& broker, const TopicPartition& where, ReassignedPartition
   });
 }
 
-}  // namespace
+/// Answers once the marks of the moves that were refused are gone.
+void EndReassignments(const std::shared_ptr<AlterReassignmentsWork>& work) {
+  const auto plan = [work](const ClusterMetadata& metadata) {
+    return UnmarkRefusedMoves(metadata, work->marks);
+  };
+  if (plan(*work->call.broker().metadata()).empty()) return AnswerOf(work)();
+  work->call.shared().options.change_throttles(plan, [work](const Status&) { AnswerOf(work)(); });
+}
 
-void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> call) {
-  auto work = std::make_shared<AlterReassignmentsWork>(std::move(call));
+void BeginReassignments(const std::shared_ptr<AlterReassignmentsWork>& work, const Status& marked) {
   const auto& topics = work->call.request.topics;
   const bool any_number = work->call.request.allow_replication_factor_change;
   work->response.allow_replication_factor_change = any_number;
@@ -99,13 +107,18 @@ void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> 
     work->response.topics[t].partitions.resize(topics[t].partitions.size());
     partitions += static_cast<int>(topics[t].partitions.size());
   }
-  auto left = std::make_shared<Latch>(partitions + 1, AnswerOf(work));
+  auto left = std::make_shared<Latch>(partitions + 1, [work] { EndReassignments(work); });
   for (size_t t = 0; t < topics.size(); ++t) {
     for (size_t p = 0; p < topics[t].partitions.size(); ++p) {
       const auto& asked = topics[t].partitions[p];
       const TopicPartition where{topics[t].name, asked.index};
       ReassignedPartition* answer = &work->response.topics[t].partitions[p];
       answer->index = asked.index;
+      if (!marked.ok()) {
+        Take(marked, answer);
+        left->Done();
+        continue;
+      }
       if (!asked.replicas) {
         GiveUpMove(work->call.broker(), where, answer, [work, left] { left->Done(); });
         continue;
@@ -125,6 +138,29 @@ void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> 
     }
   }
   left->Done();
+}
+
+}  // namespace
+
+void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> call) {
+  auto work = std::make_shared<AlterReassignmentsWork>(std::move(call));
+  const auto& change_throttles = work->call.shared().options.change_throttles;
+  if (!change_throttles) return BeginReassignments(work, {});
+  std::map<TopicPartition, std::vector<NodeId>> moves;
+  for (const auto& topic : work->call.request.topics) {
+    for (const auto& asked : topic.partitions) {
+      if (!asked.replicas) continue;
+      moves[{topic.name, asked.index}] =
+          std::vector<NodeId>(asked.replicas->begin(), asked.replicas->end());
+    }
+  }
+  change_throttles(
+      [work, moves = std::move(moves)](const ClusterMetadata& metadata) {
+        return work->marks = MarkMoves(metadata, moves);
+      },
+      [work](const Status& marked) {
+        work->call.Continue([work, marked] { BeginReassignments(work, marked); });
+      });
 }
 
 }  // namespace jangada::server::kafka

@@ -15,9 +15,8 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr std::string_view kIgnoredBrokerConfigs[] = {
-    "follower.replication.throttled.rate", "leader.replication.throttled.rate",
-    "replica.alter.log.dirs.io.max.bytes.per.second"};
+/// kafka-reassign-partitions sets it. A node has one log directory, so it limits nothing.
+constexpr std::string_view kLogDirThrottle = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 /// A node by its id as text; empty: all of them.
 bool IsNode(const Broker& broker, const std::string& name) {
@@ -34,7 +33,11 @@ ConfigRefusal CheckBrokerChanges(const Broker& broker, const std::string& name,
     return {Code::kInvalidRequest, "there is no node '" + name + "'"};
   }
   for (const auto& [key, value] : changes) {
-    if (IsIgnoredBrokerConfig(key)) continue;
+    if (key == kLogDirThrottle) continue;
+    if (std::ranges::count(kThrottles, key) > 0) {
+      if (!value || ParseThrottle(*value)) continue;
+      return {Code::kInvalidConfig, "'" + key + "' must be a number of bytes a second"};
+    }
     return {Code::kInvalidConfig,
             "'" + key + "' can't be set here: a node's settings are in its configuration file"};
   }
@@ -61,9 +64,11 @@ ConfigRefusal CheckGroupChanges(const ClusterMetadata& metadata, const std::stri
 
 }  // namespace
 
-bool IsIgnoredBrokerConfig(const std::string& name) {
-  return std::find(std::begin(kIgnoredBrokerConfigs), std::end(kIgnoredBrokerConfigs), name) !=
-         std::end(kIgnoredBrokerConfigs);
+std::optional<NodeId> NodeOfResource(const std::string& name) {
+  if (name.empty()) return std::nullopt;
+  int32_t id = 0;
+  std::from_chars(name.data(), name.data() + name.size(), id);
+  return NodeId(id);
 }
 
 ConfigRefusal CheckMinInSync(int32_t replication_factor, const std::string& value) {
@@ -104,11 +109,27 @@ ConfigRefusal CheckChanges(const Broker& broker, ResourceType type, const std::s
 
 ConfigChanger::ConfigChanger(const HandlerContext& shared, bool validate_only,
                              const Connection& connection)
-    : broker_(shared.broker),
+    : shared_(shared),
+      broker_(shared.broker),
       validate_only_(validate_only),
       owner_(connection.owner()),
       requester_(RequesterOf(*connection.caller(), shared.options.security != nullptr &&
                                                        shared.options.security->enforces_acls())) {}
+
+void ConfigChanger::ChangeThrottles(Resource resource, Callback<Status> done) const {
+  if (!shared_.options.change_throttles) return done({});
+  const auto plan = [resource = std::move(resource)](const ClusterMetadata& metadata) {
+    ClusterConfigChanges changes;
+    for (const auto& [name, value] : resource.changes) {
+      const std::string key = ThrottleKey(name, NodeOfResource(resource.name));
+      if (name == kLogDirThrottle || (!value && !metadata.cluster_configs.contains(key))) continue;
+      changes[key] =
+          value ? std::optional(std::to_string(ParseThrottle(*value).value_or(0))) : value;
+    }
+    return changes;
+  };
+  shared_.options.change_throttles(plan, std::move(done));
+}
 
 void ConfigChanger::Start(std::vector<Resource> resources, Callback<AlterConfigsResponse> done) {
   response_.resources.resize(resources.size());
@@ -130,8 +151,8 @@ void ConfigChanger::Start(std::vector<Resource> resources, Callback<AlterConfigs
       answer->error_code = refusal.code;
       answer->error_message = std::move(refusal.message);
     }
-    const bool is_change = refusal.code == Code::kNone && resource.type != ResourceType::kBroker &&
-                           !validate_only_ && !resource.changes.empty();
+    const bool is_change =
+        refusal.code == Code::kNone && !validate_only_ && !resource.changes.empty();
     if (!is_change) {
       left->Done();
       continue;
@@ -147,6 +168,8 @@ void ConfigChanger::Start(std::vector<Resource> resources, Callback<AlterConfigs
       broker_.queues().Change(
           ChangeOfGroup(resource.name, std::move(resource.changes), owner_, requester_),
           on_altered);
+    } else if (resource.type == ResourceType::kBroker) {
+      ChangeThrottles(std::move(resource), on_altered);
     } else {
       broker_.AlterTopicConfigs(resource.name, std::move(resource.changes), on_altered);
     }

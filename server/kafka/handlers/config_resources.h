@@ -1,7 +1,7 @@
 // ConfigResources: what the three requests about configs share: which resources there are, and how
 // their settings are described and changed. A topic has the settings of topic_config.h, and a group
-// those of queue_config.h. A node has none that can be changed here: its own come from its
-// configuration file. Any thread.
+// those of queue_config.h. Of a node only the throttles of reassignments can be changed: its other
+// settings come from its configuration file. Any thread.
 #pragma once
 
 #include <map>
@@ -28,9 +28,8 @@ struct ConfigRefusal {
   std::string message;
 };
 
-/// Settings of a node that tools set around other work (throttles of reassignments). They are
-/// taken, and change nothing: nothing here needs throttling by hand.
-bool IsIgnoredBrokerConfig(const std::string& name);
+/// Of a resource of type kBroker that CheckChanges accepts; nullopt: the defaults of all nodes.
+std::optional<NodeId> NodeOfResource(const std::string& name);
 
 /// Whether all of the changes may be made. kNone: they may.
 ConfigRefusal CheckChanges(const Broker& broker, ResourceType type, const std::string& name,
@@ -53,6 +52,9 @@ class ConfigChanger : public std::enable_shared_from_this<ConfigChanger> {
   void Start(std::vector<Resource> resources, Callback<AlterConfigsResponse> done);
 
  private:
+  void ChangeThrottles(Resource resource, Callback<Status> done) const;
+
+  const HandlerContext& shared_;
   Broker& broker_;
   const bool validate_only_;
   const std::string owner_;  // of a queue that gets its first settings

@@ -32,6 +32,7 @@ class Replicas final : public LocalReplicas {
   bool HasRoom() const override { return true; }
   void ProposeMembership(GroupId, raft::MembershipTarget, Callback<Status>) override {}
   void TransferLeadership(GroupId, NodeId, Callback<Status>) override {}
+  void LimitCopyRate(GroupId, int64_t, int64_t) override {}
   void QueryStatus(GroupId group, Callback<std::optional<raft::RaftStatus>> done) override {
     done(led.contains(group) ? std::optional(led.at(group)) : std::nullopt);
   }

@@ -49,6 +49,9 @@ class FakeHost final : public LocalReplicas {
                   std::to_string(to.value()));
     executor_.Post([done = std::move(done)]() mutable { done(Status()); });
   }
+  void LimitCopyRate(GroupId group, int64_t bytes_per_second, int64_t) override {
+    rates[group] = bytes_per_second;
+  }
 
   void Lead(GroupId group, const std::vector<NodeId>& voters,
             const std::vector<NodeId>& learners = {}) {
@@ -79,6 +82,7 @@ class FakeHost final : public LocalReplicas {
 
   std::vector<std::string> log;
   std::map<GroupId, raft::RaftStatus> statuses;
+  std::map<GroupId, int64_t> rates;
   int queries = 0;
   bool has_room = true;
 
@@ -96,6 +100,11 @@ class FakeSettle final : public ReconcilerFront {
     reports.emplace_back(group, revision);
     done(Status());
   }
+  void UnmarkMoves(ClusterConfigChanges marks, Callback<Status> done) override {
+    unmarked.merge(marks);
+    done(Status());
+  }
+  ClusterConfigChanges unmarked;
   std::vector<std::pair<GroupId, uint64_t>> reports;
   uint64_t replayed = 0;
 
