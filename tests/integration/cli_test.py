@@ -6,6 +6,7 @@ The tests of one class share a cluster; each makes topics of its own.
 
 import unittest
 
+from tests.fixture.features import MISSING
 from tests.integration.cli_backup import BackupCommandsTest
 from tests.integration.cli_cluster_wide import ClusterWideCommandsTest
 from tests.integration.cli_dev import DevCommandTest
@@ -24,5 +25,6 @@ class EveryCommandTest(unittest.TestCase):
     """Runs last."""
 
     def test_every_command_was_seen_to_print_its_table_and_its_json(self):
+        skipped = {"login", "logout"} if "cjose" in MISSING else set()
         for form, seen in PRINTED.items():
-            self.assertEqual(set(SHAPES) - seen, set(), f"never run for its {form}")
+            self.assertEqual(set(SHAPES) - skipped - seen, set(), f"never run for its {form}")
