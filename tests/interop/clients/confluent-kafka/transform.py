@@ -1,11 +1,29 @@
 """A consume-transform-produce loop with confluent-kafka: see tests/interop/exactly_once.py for how this is run."""
 
+import concurrent.futures
 import os
 import sys
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Message, Producer
 
 BOOTSTRAP, TOPIC = os.environ["BOOTSTRAP"], os.environ["TOPIC"]
+STUCK_SECONDS = 20
+
+
+def new_producer() -> Producer:
+    producer = Producer({"bootstrap.servers": BOOTSTRAP, "transactional.id": f"{TOPIC}-id"})
+    producer.init_transactions()
+    return producer
+
+
+def send_offsets(consumer: Consumer, producer: Producer) -> None:
+    """Raises TimeoutError if librdkafka waits for ever for a group's coordinator that has left the metadata (its issue
+    5511). The manual's remedy is a new producer."""
+    pool = concurrent.futures.ThreadPoolExecutor(1)
+    sent = pool.submit(producer.send_offsets_to_transaction, consumer.position(consumer.assignment()),
+                       consumer.consumer_group_metadata())
+    pool.shutdown(wait=False)
+    sent.result(STUCK_SECONDS)
 
 
 def transact(consumer: Consumer, producer: Producer, payments: list[Message]) -> None:
@@ -13,7 +31,7 @@ def transact(consumer: Consumer, producer: Producer, payments: list[Message]) ->
     for payment in payments:
         producer.produce(f"{TOPIC}-out", payment.value().upper(), payment.key())
     producer.flush()
-    producer.send_offsets_to_transaction(consumer.position(consumer.assignment()), consumer.consumer_group_metadata())
+    send_offsets(consumer, producer)
     producer.commit_transaction()
 
 
@@ -25,8 +43,7 @@ def rewind(consumer: Consumer) -> None:
 
 
 def main() -> None:
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "transactional.id": f"{TOPIC}-id"})
-    producer.init_transactions()
+    producer = new_producer()
     consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": f"{TOPIC}-group", "enable.auto.commit": False,
                          "auto.offset.reset": "earliest", "session.timeout.ms": 6000, "heartbeat.interval.ms": 500})
     payments: list[Message] = []
@@ -41,6 +58,10 @@ def main() -> None:
         try:
             if payments:
                 transact(consumer, producer, payments)
+        except TimeoutError:
+            print("replacing a producer that is stuck in send_offsets_to_transaction", file=sys.stderr)
+            producer = new_producer()
+            rewind(consumer)
         except KafkaException as error:
             if not error.args[0].txn_requires_abort():
                 raise
