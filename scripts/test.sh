@@ -82,7 +82,7 @@ if [[ "$scope" == all ]]; then
     { command -v go && command -v mvn; } >/dev/null || skip_label docs "Go and Maven"
   fi
   [[ -z "$skipped_labels" ]] || ctest+=(-LE "^($skipped_labels)$")
-  if selects_any -L downloads -L docs; then
+  if [[ "$skipped_labels" != *docs* ]] && selects_any -L downloads -L docs; then
     "$ROOT/scripts/lib/test_tools.sh" --docs
   elif selects_any -L downloads; then
     "$ROOT/scripts/lib/test_tools.sh"
