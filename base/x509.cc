@@ -52,14 +52,26 @@ struct Block {
   std::string pem;    // as OpenSSL reads it
 };
 
+/// An authority that was commented out must not be trusted.
+std::string WithoutComments(std::string text) {
+  std::ranges::replace(text, '\r', '\n');
+  std::istringstream lines(text);
+  std::string kept;
+  for (std::string line; std::getline(lines >> std::ws, line);) {
+    if (!line.starts_with('#')) kept += line + "\n";
+  }
+  return kept;
+}
+
 /// Looks for markers, not for lines: `cat` joins two files on one line if the first lacks its end.
 Result<std::vector<Block>> BlocksOf(std::string_view bytes, const std::string& source) {
   const std::string dashes = "-----";
   const std::string begin = dashes + "BEGIN ";
-  const std::optional<std::string> text = SavedText(bytes);
+  std::optional<std::string> text = SavedText(bytes);
   if (!text) {
     return Invalid(source + " is not PEM text; convert DER, PKCS#12 and JKS files to PEM");
   }
+  text = WithoutComments(*std::move(text));
   std::vector<Block> blocks;
   for (size_t at = 0; (at = text->find(begin, at)) != std::string::npos;) {
     at += begin.size();

@@ -74,7 +74,8 @@ class FilesTest(TlsCase):
     def test_files_are_read_as_people_save_them(self) -> None:
         context = self.client(self.own)
         key = openssl("pkey", "-in", self.own / "tls.key", "-traditional").decode()
-        both = "Bag Attributes\n" + key.strip() + (self.own / "tls.crt").read_text()
+        retired = textwrap.indent((self.own / "tls.crt").read_text(), "# ")
+        both = retired + "Bag Attributes\n" + key.strip() + (self.own / "tls.crt").read_text()
         (self.own / "tls.crt").write_text(both, "utf-16", newline="\r\n")
         (self.own / "tls.key").write_text(textwrap.indent(both, "  "), "utf-8-sig")
         self.start()

@@ -89,6 +89,8 @@ class SecurityTest(unittest.TestCase):
                    "on one line": lambda text: text.replace("\n", " ").encode(),
                    "without line ends": lambda text: text.replace("\n", "").encode(),
                    "with CR": lambda text: text.replace("\n", "\r").encode(),
+                   "with comments": lambda text: (textwrap.indent(text, "# ") + text).encode(),
+                   "with a note": lambda text: f"-----BEGIN NOTE-----\nrenew!\n-----END NOTE-----\n{text}".encode(),
                    "joined": lambda text: (text.strip() + files["tls.key"]).encode(),
                    "UTF-16 without a mark": lambda text: text.encode("utf-16-le")}
         for how, save in savings.items():
@@ -97,6 +99,8 @@ class SecurityTest(unittest.TestCase):
                 for name, text in files.items():
                     (folder / name).write_bytes(save(text))
                 self.assertEqual(self.client(tls_dir=folder).whoami(), ADMIN)
+        (retired := self.cluster.folder / "retired.crt").write_text("# " + files["ca.crt"])
+        self.assertRaisesRegex(ValueError, "tls_ca must name", self.client, tls_ca=retired)
         (cut := self.cluster.folder / "cut.crt").write_text(files["ca.crt"] + files["ca.crt"][:100])
         self.assertRaisesRegex(ValueError, "tls_ca must name", self.client, tls_ca=cut)
 

@@ -35,8 +35,14 @@ def without_mark(data: bytes) -> bytes:
 
 def _read(path: str) -> bytes:
     """The file's PEM blocks as OpenSSL reads them, whatever blanks and line ends it has. base/x509.cc does the same."""
-    blocks = _PEM_BLOCK.findall(without_mark(pathlib.Path(path).read_bytes()))
-    return b"".join(b"\n".join([b"-----BEGIN %s-----" % label, *body.split(), end, b""]) for label, body, end in blocks)
+    lines = without_mark(pathlib.Path(path).read_bytes()).splitlines()
+    text = b"\n".join(line.strip() for line in lines if not line.lstrip().startswith(b"#"))
+    blocks: list[bytes] = []
+    for label, body, end in _PEM_BLOCK.findall(text):
+        if label.endswith((b"CERTIFICATE", b"PRIVATE KEY", b"CRL")):
+            has_headers = b":" in body  # as a key with a passphrase may
+            blocks += [b"-----BEGIN %s-----" % label, *([body.strip()] if has_headers else body.split()), end]
+    return b"\n".join([*blocks, b""])
 
 
 @contextlib.contextmanager
