@@ -1,6 +1,7 @@
 #include "server/reports/echo_plan.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace jangada::server {
@@ -26,8 +27,7 @@ EchoPlan::Peers EchoPlan::Arrange(NodeId self, std::map<NodeId, std::string> rac
   std::vector<NodeId> ring;
   ring.reserve(racks.size());
   for (const auto& [id, rack] : racks) ring.push_back(id);
-  std::ranges::stable_sort(ring,
-                           [&racks](NodeId a, NodeId b) { return racks.at(a) < racks.at(b); });
+  std::ranges::sort(ring, {}, [&racks](NodeId id) { return std::pair(racks.at(id), id); });
   std::ranges::rotate(ring, std::ranges::find(ring, self));
 
   Peers peers;
@@ -100,8 +100,8 @@ void EchoPlan::OnEcho(int64_t now_ms, const Echo& echo, int64_t round_trip_us) {
 std::vector<NodeId> EchoPlan::Followed(const Doubts& doubts, std::vector<NodeId> candidates,
                                        size_t most) {
   std::erase_if(candidates, [&doubts](NodeId id) { return !doubts.contains(id); });
-  std::ranges::stable_sort(candidates, {}, [&doubts](NodeId id) {
-    return std::pair(-doubts.at(id).worst_us, doubts.at(id).since_ms);
+  std::ranges::sort(candidates, {}, [&doubts](NodeId id) {
+    return std::tuple(-doubts.at(id).worst_us, doubts.at(id).since_ms, id);
   });
   candidates.resize(std::min(candidates.size(), most));
   return candidates;

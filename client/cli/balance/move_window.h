@@ -13,7 +13,7 @@ namespace jangada::client {
 
 class MoveWindow {
  public:
-  enum class Kind {
+  enum class Kind : uint8_t {
     kFree,     // copies nothing
     kBulk,     // copies at full speed
     kLimited,  // needs a share of the rate

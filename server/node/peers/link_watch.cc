@@ -92,7 +92,9 @@ void LinkWatch::ChooseMeasured(int64_t now_us) {
   measured_.clear();
   for (const auto& [peer, link] : links_) measured_.push_back(peer);
   const auto echoed_us = [this](NodeId peer) { return links_.at(peer).echoed_us; };
-  std::ranges::stable_sort(measured_, std::greater<>(), echoed_us);
+  std::ranges::sort(measured_, [&echoed_us](NodeId a, NodeId b) {
+    return echoed_us(a) != echoed_us(b) ? echoed_us(a) > echoed_us(b) : a < b;
+  });
   while (measured_.size() > EchoPlan::kSteadyPeers &&
          now_us - echoed_us(measured_.back()) > kLinkOutageUs) {
     measured_.pop_back();
