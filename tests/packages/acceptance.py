@@ -237,15 +237,17 @@ class LibraryTest(unittest.TestCase):
 
 
 class TarballTest(unittest.TestCase):
-    def test_it_serves_in_a_root_that_holds_nothing_else(self) -> None:
+    def test_it_serves_in_a_root_that_holds_only_a_random_device(self) -> None:
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         run("tar", "-xf", *PACKAGES.glob("*.tar.gz"), "-C", root, "--strip-components=1")
-        node = self.enterContext(subprocess.Popen(
-            ["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec chroot "$0" /bin/jangada-server', root],
-            stderr=subprocess.PIPE, text=True))
+        (root / "dev").mkdir()  # conda-forge's Abseil seeds its random numbers from the device, and aborts without it
+        start = ('ip link set lo up; mount -t tmpfs tmpfs "$0/dev"; cp -a /dev/urandom "$0/dev"; '
+                 'exec chroot "$0" /bin/jangada-server')
+        node = self.enterContext(subprocess.Popen(["unshare", "--net", "--mount", "sh", "-ec", start, root],
+                                                  stderr=subprocess.PIPE, text=True))
         try:
             self.assertTrue(any("node is ready" in line for line in node.stderr))
-            jangada = ["nsenter", "--target", node.pid, "--net", "chroot", root, "/bin/jangada"]
+            jangada = ["nsenter", "--target", node.pid, "--net", "--mount", "--root", "--wd", "/bin/jangada"]
             run(*jangada, "produce", "events", "--create", "--value", "alone")
             self.assertEqual(run(*jangada, "consume", "events"), "alone\n")
         finally:
