@@ -301,11 +301,6 @@ Status Node::Impl::Start() {
   TRY_ASSIGN(security, OpenSecurity(config));
   if (tls) AuditRefusedHandshakes(*tls, *security);
   TRY_ASSIGN(std::vector<storage::GroupState> loaded, store->Load());
-  for (const storage::GroupState& state : loaded) {
-    if (!state.damaged) continue;
-    log::Warn("replica is damaged and will be repaired from its peers group={} last={}",
-              state.group.value(), state.last.index);
-  }
   log::Info("opened data directory path={} node={} disk={} groups={}", config.data_dir,
             config.node.id, identity->Get().disk_id.ToString(), loaded.size());
   const SavedNote note = Note(storage::DataFolder::kRunsFile);

@@ -14,6 +14,17 @@ void AppendRuns(const std::vector<raft::TermRun>& runs, std::vector<raft::TermRu
   }
 }
 
+/// The store marks a replica that joins as it marks a damaged one. Unlike that, it has not been a
+/// voter yet; unlike one whose group the disk has lost, it knows a term.
+bool WasJoining(const storage::GroupState& state, const raft::Membership& bootstrap, NodeId self) {
+  const auto names_voter = [self](const raft::MembershipAt& one) {
+    return one.membership.IsVoter(self);
+  };
+  return state.damaged && state.forgot_votes && state.hard_state.term > 0 &&
+         !bootstrap.IsVoter(self) && std::ranges::none_of(state.memberships, names_voter) &&
+         !(state.checkpoint && names_voter(state.checkpoint->meta.membership));
+}
+
 }  // namespace
 
 Status Replica::Open(const storage::GroupState& state, const raft::Membership& bootstrap,
@@ -25,6 +36,9 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
   // write.
   const bool holds_nothing = state.last == raft::Position() && !state.checkpoint;
   must_mark_join_ = joining_ || (holds_nothing && state.damaged);
+  if (core_.counters().damage_found == 0 && WasJoining(state, bootstrap, core_.options().raft.self))
+    joining_ = true;
+  const bool is_damaged = state.damaged && !joining_;
   AppliedState next;
   raft::Position covered;  // of the checkpoint
   if (state.checkpoint) {
@@ -76,11 +90,11 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
   next.applied = holds_applied ? covered.index : base.index;
   if (!holds_applied) next.next_offset = next.base.next_offset;
   restored.applied = next.applied;
-  if (state.damaged) ++core_.counters().damage_found;
+  if (is_damaged) ++core_.counters().damage_found;
   applier_.Start(next);
   log_end_offset_ = holds_entries ? state.end_offset : next.base.next_offset;
   core_.Run(std::move(restored));
-  if (state.damaged) observer_.OnRepair(core_.group(), RepairEvent::kBegan);
+  if (is_damaged) observer_.OnRepair(core_.group(), RepairEvent::kBegan);
   heartbeats_.Join();
   checkpointer_.OnStart(covered.index);
   cleaning_.Reset(state.damaged ? storage::CleanedMark() : state.cleaned);
@@ -119,6 +133,10 @@ void Replica::StopWork() {
 Status Replica::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
   CHECK(core_.phase() == Phase::kNew);
   TRY(Open(state, bootstrap, /*keep_machine=*/false));
+  if (state.damaged && !joining_) {
+    log::Warn("replica is damaged and will be repaired from its peers group={} last={}",
+              core_.group().value(), state.last.index);
+  }
   const bool is_new = !state.checkpoint && !bootstrap.IsEmpty();
   if (is_new) BootstrapGroup();
   const raft::Membership& membership = core_->status().membership.membership;

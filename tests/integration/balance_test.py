@@ -6,6 +6,7 @@ import signal
 import subprocess
 import time
 import unittest
+import urllib.error
 from collections.abc import Callable
 from typing import Any
 
@@ -160,11 +161,22 @@ class BulkTest(ClusterTest):
         with subprocess.Popen([BIN / "jangada", "-b", self.cluster.address(1), "topic", "alter", "t", "--replicas", "2",
                                "--rate", "1KB"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as alter:
             try:
-                self.eventually(lambda: "are new here" in (log := self.cluster.members[2].log.read_text())
-                                or "damaged" in log, True)
+                self.assert_is_being_copied(2)
+                self.cluster.restart(2)
+                self.assert_is_being_copied(2)
             finally:
                 alter.terminate()
-        self.assertNotIn("damaged", self.cluster.members[2].log.read_text())
+
+    def assert_is_being_copied(self, node: int) -> None:
+        def readiness() -> str:
+            try:
+                return self.cluster.page(node, "/readyz")
+            except urllib.error.HTTPError as refusal:
+                return refusal.read().decode()
+
+        self.eventually(lambda: "are new here" in (text := readiness()) or "damaged" in text, True)
+        self.assertNotRegex(readiness() + self.cluster.members[node].log.read_text(), r"\bdamaged\b")
+        self.assertEqual(self.cluster.metric("jangada_damage_found_total"), 0)
 
 
 class ShrinkTest(ClusterTest):
