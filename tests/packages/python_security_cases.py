@@ -92,6 +92,7 @@ class SecurityTest(unittest.TestCase):
                    "with comments": lambda text: (textwrap.indent(text, "# ") + text).encode(),
                    "with a note": lambda text: f"-----BEGIN NOTE-----\nrenew!\n-----END NOTE-----\n{text}".encode(),
                    "joined": lambda text: (text.strip() + files["tls.key"]).encode(),
+                   "authority first": lambda text: (files["ca.crt"] + text).encode(),
                    "UTF-16 without a mark": lambda text: text.encode("utf-16-le")}
         for how, save in savings.items():
             with self.subTest(how):

@@ -46,9 +46,12 @@ def _read(path: str) -> bytes:
 
 
 @contextlib.contextmanager
-def _normalized(path: str) -> Iterator[str]:
-    """The ssl module takes only paths. Where the system allows it, the copy of a key stays in memory."""
-    if (data := _read(path)) == pathlib.Path(path).read_bytes():
+def _normalized(path: str, data: bytes | None = None) -> Iterator[str]:
+    """A path to `data`, or else to what `_read` makes of the file, since the ssl module takes only paths.
+
+    Where the system allows it, the copy of a key stays in memory.
+    """
+    if (data := data or _read(path)) == pathlib.Path(path).read_bytes():
         yield path
     elif hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd"):
         with open(os.memfd_create("pem"), "wb", buffering=0) as memory:
@@ -58,6 +61,16 @@ def _normalized(path: str) -> Iterator[str]:
         with tempfile.TemporaryDirectory() as folder:
             (copy := pathlib.Path(folder, "pem")).write_bytes(data)
             yield str(copy)
+
+
+def _own_certificate_first(cert: str, key: str) -> bytes:
+    """The file's certificates, beginning with that of the key, which is the one that the ssl module accepts."""
+    certificates = [block[0] + b"\n" for block in _PEM_BLOCK.finditer(_read(cert)) if block[1] == b"CERTIFICATE"]
+    for own in certificates:
+        with contextlib.suppress(ssl.SSLError), _normalized(cert, own) as alone:
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_cert_chain(alone, key, password=lambda: b"")
+            return b"".join(sorted(certificates, key=own.__ne__))
+    return _read(cert)  # loading it will say what is wrong
 
 
 def trust(context: ssl.SSLContext, ca: str | None, argument: str) -> None:
@@ -94,17 +107,21 @@ class Tls:
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.context.set_alpn_protocols(["h2"])
         trust(self.context, ca, "tls_ca")
+        chain = secret = None
         if cert:
             try:
                 key = key or (cert if b"PRIVATE KEY" in _read(cert) else str(pathlib.Path(cert).with_suffix(".key")))
-                with _normalized(cert) as chain, _normalized(key) as secret:
-                    self.context.load_cert_chain(chain, secret, password=lambda: b"")
-                    _check_dates(cert, chain, secret)
+                secret = _read(key)
+                with _normalized(key, secret) as key_path:
+                    chain = _own_certificate_first(cert, key_path)
+                    with _normalized(cert, chain) as chain_path:
+                        self.context.load_cert_chain(chain_path, key_path, password=lambda: b"")
+                        _check_dates(cert, chain_path, key_path)
             except (OSError, UnicodeError) as error:
                 raise ValueError("tls_cert and tls_key must name a PEM certificate and its key without a passphrase; "
                                  f"{cert}, {key}: {error}") from None
-        files = (ca or ssl.get_default_verify_paths().cafile, key, cert)
-        self.credentials = grpc.ssl_channel_credentials(*(_read(one) if one else None for one in files))
+        ca = ca or ssl.get_default_verify_paths().cafile
+        self.credentials = grpc.ssl_channel_credentials(_read(ca) if ca else None, secret, chain)
 
 
 def _trusting(protocol: int) -> ssl.SSLContext:
