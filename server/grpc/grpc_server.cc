@@ -221,13 +221,15 @@ void GrpcServer::SetServing(bool serving) { impl_->health.SetServing(serving); }
 
 GrpcStats GrpcServer::stats() const {
   const grpc_api::ServiceContext& shared = impl_->shared;
+  grpc_api::WatchedGroups watched = impl_->Watched();
   return {.methods = shared.meter.Stats(),
           .produce_bytes = shared.produce_bytes.used(),
           .produce_limit_bytes = shared.produce_bytes.limit(),
           .throttled = shared.throttled,
           .consume_bytes = shared.consume_bytes.used(),
           .forwarded = shared.forwarding.forwarded(),
-          .groups = impl_->Watched().lags,
+          .groups = std::move(watched.lags),
+          .knows_groups = !watched.is_withdrawn,
           .anonymous_calls = shared.gate.anonymous_calls()};
 }
 

@@ -49,6 +49,7 @@ struct GrpcStats {
   size_t consume_bytes = 0;           // fetched for Consume calls and not written to their clients
   uint64_t forwarded = 0;             // calls passed on to the leader's node
   std::vector<GroupLagStats> groups;  // by name, as they were seconds ago
+  bool knows_groups = true;           // else their measurement is overdue, and they are left out
   uint64_t anonymous_calls = 0;       // let in without a token or a certificate
 };
 

@@ -360,49 +360,6 @@ void AddGrpc(const GrpcStats& api, Families& out) {
       .Add(Number(api.consume_bytes));
 }
 
-void AddGroups(const NodeStats& stats, Families& out) {
-  int64_t records = 0, ms = 0, missed = 0;
-  for (const GroupLagStats& group : stats.grpc.groups) {
-    missed += group.missed_records;
-    records += group.records;
-    ms = std::max(ms, group.ms);
-  }
-  Gauge(out, "jangada_groups", "Consumer groups with committed offsets that this node coordinates.")
-      .Add(Number(stats.grpc.groups.size()));
-  Gauge(out, "jangada_groups_lag_records",
-        "Records that the groups coordinated here have not read, all together; partitions without "
-        "a leader do not count.")
-      .Add(Number(records));
-  Gauge(out, "jangada_groups_lag_seconds",
-        "Age of the oldest record that one of those groups has not read.")
-      .Add(static_cast<double>(ms) / 1000);
-  Family& each =
-      Gauge(out, "jangada_group_lag_records",
-            "Records that the group has not read. Absent while that is not known, and in place of "
-            "0 while the group reads a partition that has records but no commit.");
-  for (const GroupLagStats& group : stats.grpc.groups) {
-    if (group.complete && stats.names_groups)
-      each.Add({{"group", group.group}}, Number(group.records));
-  }
-  Family& ages = Gauge(out, "jangada_group_lag_seconds",
-                       "Age of the oldest record that the group has not read.");
-  for (const GroupLagStats& group : stats.grpc.groups) {
-    if (group.complete && stats.names_groups)
-      ages.Add({{"group", group.group}}, static_cast<double>(group.ms) / 1000);
-  }
-  Gauge(out, "jangada_groups_missed_records",
-        "Records that were deleted before the groups coordinated here read them; they count until "
-        "the group commits beyond them.")
-      .Add(Number(missed));
-  Family& misses =
-      Gauge(out, "jangada_group_missed_records",
-            "Records deleted before the group read them, until it commits beyond them.");
-  for (const GroupLagStats& group : stats.grpc.groups) {
-    if (group.complete && stats.names_groups)
-      misses.Add({{"group", group.group}}, Number(group.missed_records));
-  }
-}
-
 void AddKafka(const KafkaStats& api, Families& out) {
   Family& requests =
       Counter(out, "jangada_kafka_requests_total", "Requests of Kafka's clients that ended.");
@@ -478,7 +435,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddShardFamilies(stats, out);
   AddTransport(stats.transport, out);
   AddGrpc(stats.grpc, out);
-  AddGroups(stats, out);
+  AddGroupLagFamilies(stats.grpc, stats.names_groups, out);
   AddGroupFamilies(stats.replicas, out);
   AddTransactionFamilies(stats.replicas, stats.per_partition, out);
   AddQueueFamilies(stats.replicas.queues, stats.names_groups, out);

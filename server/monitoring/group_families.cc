@@ -1,6 +1,53 @@
 #include "server/monitoring/group_families.h"
 
+#include <algorithm>
+
 namespace jangada::server {
+
+void AddGroupLagFamilies(const GrpcStats& stats, bool names_groups, std::vector<Family>& out) {
+  const auto add_sum = [&](const char* name, const char* help, double value) {
+    Family& family = out.emplace_back(name, MetricType::kGauge, help);
+    if (stats.knows_groups) family.Add(value);  // else 0 would say that all is well
+  };
+  const auto add_each = [&](const char* name, const char* help, int64_t GroupLagStats::* field,
+                            double divisor) {
+    Family& family = out.emplace_back(name, MetricType::kGauge, help);
+    for (const GroupLagStats& group : stats.groups) {
+      if (group.complete && names_groups)
+        family.Add({{"group", group.group}}, static_cast<double>(group.*field) / divisor);
+    }
+  };
+  GroupLagStats all;
+  for (const GroupLagStats& group : stats.groups) {
+    all.missed_records += group.missed_records;
+    all.records += group.records;
+    all.ms = std::max(all.ms, group.ms);
+  }
+  add_sum("jangada_groups", "Consumer groups with committed offsets that this node coordinates.",
+          static_cast<double>(stats.groups.size()));
+  add_sum(
+      "jangada_groups_lag_records",
+      "Records that the groups coordinated here have not read, all together; partitions without "
+      "a leader do not count.",
+      static_cast<double>(all.records));
+  add_sum("jangada_groups_lag_seconds",
+          "Age of the oldest record that one of those groups has not read.",
+          static_cast<double>(all.ms) / 1000);
+  add_each("jangada_group_lag_records",
+           "Records that the group has not read. Absent while that is not known, and in place of "
+           "0 while the group reads a partition that has records but no commit.",
+           &GroupLagStats::records, 1);
+  add_each("jangada_group_lag_seconds", "Age of the oldest record that the group has not read.",
+           &GroupLagStats::ms, 1000);
+  add_sum(
+      "jangada_groups_missed_records",
+      "Records that were deleted before the groups coordinated here read them; they count until "
+      "the group commits beyond them.",
+      static_cast<double>(all.missed_records));
+  add_each("jangada_group_missed_records",
+           "Records deleted before the group read them, until it commits beyond them.",
+           &GroupLagStats::missed_records, 1);
+}
 
 void AddGroupFamilies(const ReplicaTotals& replicas, std::vector<Family>& out) {
   using enum MetricType;

@@ -3,9 +3,8 @@
 // one every five. In a larger cluster
 // - a few *steady* peers get the small ones, and show whether this node's own link is bad;
 // - one more peer, in turn, gets a small one each second, and one a large one every five;
-// - the few links whose echoes were slowest are *followed*: measured at the full rate until they
-// are
-//   quick again, since status needs a row of values to name a link.
+// - the few links whose echoes were slowest are *followed*: measured at the full rate until
+//   they are quick again, since status needs a row of values to name a link.
 // Times are uptimes. Pure; not thread-safe.
 #pragma once
 

@@ -234,7 +234,8 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
 
   WatchedGroups groups() const {
     const std::lock_guard lock(mutex_);
-    return Now() < current_until_ ? groups_ : WatchedGroups();
+    if (Now() < current_until_) return groups_;
+    return {.lags = {}, .stalls = {}, .is_withdrawn = true};
   }
 
  private:
@@ -419,7 +420,7 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
   std::condition_variable ended_;
   // Under mutex_.
   WatchedGroups groups_;
-  TimePoint current_until_;
+  TimePoint current_until_ = AfterNow(every_us_ + limits_.overdue_us);
   bool running_ = false;
   bool stopped_ = false;
 };

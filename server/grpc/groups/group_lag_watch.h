@@ -24,6 +24,7 @@ struct WatchedGroups {
   std::vector<v1::NodeReport::GroupStall> stalls;
   std::vector<int32_t> measured_partitions = {};  // of __consumer_offsets
   bool more_groups = false;                       // some groups of those partitions are left out
+  bool is_withdrawn = false;                      // the rest is empty, since a round is overdue
 };
 
 struct LagWatchLimits {

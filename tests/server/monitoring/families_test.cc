@@ -76,6 +76,18 @@ TEST(FamiliesTest, AScraperCanReadThem) {
   EXPECT_EQ(scrape.Value("jangada_kafka_request_errors_total{request=\"Fetch\"}"), 2);
 }
 
+TEST(FamiliesTest, SumsOverGroupsAreAbsentWhileTheGroupsAreNotKnown) {
+  NodeStats stats = Sample(3);
+  stats.grpc.groups.clear();
+  EXPECT_NE(Expose(FamiliesOf(stats)).find("\njangada_groups_lag_seconds 0"), std::string::npos);
+  stats.grpc.knows_groups = false;
+  const std::string text = Expose(FamiliesOf(stats));
+  EXPECT_THAT(ParseStrictly(text).problems, IsEmpty());
+  for (const std::string suffix : {"", "_lag_records", "_lag_seconds", "_missed_records"}) {
+    EXPECT_EQ(text.find("\njangada_groups" + suffix + " "), std::string::npos) << suffix;
+  }
+}
+
 TEST(FamiliesTest, WithoutPerPartitionTheirNumberDoesNotGrowWithPartitions) {
   const size_t few = SeriesOf(ParseStrictly(Expose(FamiliesOf(Sample(1)))));
   EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(Sample(500))))), few);

@@ -261,7 +261,9 @@ TEST_F(GroupLagLimitsTest, ResultsAreWithdrawnWhileARoundHangs) {
   const auto has_lags = [](const grpc_api::WatchedGroups& groups) { return !groups.lags.empty(); };
   ASSERT_TRUE(AwaitWatched(has_lags));
   hangs_ = true;
-  EXPECT_TRUE(AwaitWatched(std::not_fn(has_lags)));
+  EXPECT_TRUE(AwaitWatched([](const grpc_api::WatchedGroups& groups) {
+    return groups.is_withdrawn && groups.lags.empty();
+  }));
   hangs_ = false;
   hangs_.notify_all();
   EXPECT_TRUE(AwaitWatched(has_lags));
