@@ -15,8 +15,9 @@ MoveWindow::MoveWindow(const Layout& layout, int64_t rate, std::optional<int64_t
     : layout_(layout),
       rate_(static_cast<double>(rate)),
       parallel_(parallel),
-      most_moves_(std::max(std::min(kMovesPerNode * std::ssize(layout.nodes), kMostMoves),
-                           parallel.value_or(0))),
+      most_moves_(
+          std::max(std::clamp(kMovesPerNode * std::ssize(layout.nodes), kLeastMoves, kMostMoves),
+                   parallel.value_or(0))),
       paid_until_us_(now_us - static_cast<int64_t>(kSmallSeconds * 1e6)) {}
 
 bool MoveWindow::IsSmall(const Move& move) const {

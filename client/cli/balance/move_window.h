@@ -20,8 +20,9 @@ class MoveWindow {
   };
 
   static constexpr int64_t kLimitedAtOnce = 8;
-  /// A move may hand a leadership over. A node does that for so many at once without delay.
-  static constexpr int64_t kMovesPerNode = 16;
+  /// Every node applies every move. More at once gain little, and keep the nodes' clients waiting.
+  static constexpr int64_t kMovesPerNode = 2;
+  static constexpr int64_t kLeastMoves = 24;
   static constexpr int64_t kMostMoves = 512;
   /// A small move copies at most so much time's worth of the rate, and all under way this much.
   static constexpr double kSmallSeconds = 0.25;

@@ -23,9 +23,6 @@ constexpr int64_t kLookAtMovesEveryUs = 200'000;
 constexpr int64_t kCallTimeoutMs = 5'000;
 /// Each call waits for a commit of the controller, and those that come together share one.
 constexpr size_t kCallsAtOnce = 16;
-/// Nodes that take so long to describe the moves keep their clients waiting too: then only a few
-/// moves go at once.
-constexpr int64_t kBusyLookUs = 1'000'000;
 /// Well within the lease of a copy rate.
 constexpr int64_t kRenewEveryUs = 2'000'000;
 /// For a change to reach a partition's leader; also for a preferred leader to take over, which the
@@ -110,12 +107,8 @@ class Mover {
   }
 
   Status Step() {
-    const int64_t look_us = NowUs();
     TRY(Follow());
-    const bool is_busy = NowUs() - look_us > kBusyLookUs;
     for (; next_ < moves_.size(); ++next_) {
-      if (is_busy && std::ssize(admitted_) + std::ssize(under_way_) >= MoveWindow::kLimitedAtOnce)
-        break;
       const auto kind = window_.Admit(moves_[next_], NowUs());
       if (!kind) break;
       admitted_.push_back({&moves_[next_], *kind});

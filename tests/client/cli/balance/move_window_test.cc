@@ -8,7 +8,7 @@
 namespace jangada::client {
 namespace {
 
-/// Plans in virtual time, on 30 nodes. A move takes 4 s, or what its share of the rate allows.
+/// Plans in virtual time, on 30 nodes. A move takes 1 s, or what its share of the rate allows.
 class MoveWindowTest : public testing::Test {
  protected:
   using Kind = MoveWindow::Kind;
@@ -42,7 +42,7 @@ class MoveWindowTest : public testing::Test {
         const auto kind = window.Admit(MoveOf(bytes), now_us);
         if (!kind) break;
         EXPECT_EQ(kind, Kind::kBulk);
-        ends_us.push_back(now_us + (4 * kSecondUs));
+        ends_us.push_back(now_us + kSecondUs);
       }
       outcome = {now_us / kSecondUs, std::max(outcome.most_at_once, ends_us.size()),
                  std::max(outcome.most_ahead_bytes, begun_bytes - (kRate * now_us / kSecondUs))};
@@ -61,8 +61,8 @@ class MoveWindowTest : public testing::Test {
 
 TEST_F(MoveWindowTest, NearlyEmptyPartitionsMoveInBulk) {
   const Outcome outcome = Carry(3'000, 60);
-  EXPECT_EQ(outcome.most_at_once, 480u);
-  EXPECT_LE(outcome.seconds, 30);
+  EXPECT_EQ(outcome.most_at_once, 60u);
+  EXPECT_LE(outcome.seconds, 50);
 }
 
 TEST_F(MoveWindowTest, SmallMovesReachTheRateAndKeepToIt) {
