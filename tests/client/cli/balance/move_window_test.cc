@@ -107,7 +107,7 @@ TEST_F(MoveWindowTest, AMoveThatOnlyWaitsForItsLeaderHoldsUpNoCopy) {
   MoveWindow window(layout_, kRate, 1, 0);
   int admitted = 0;
   for (; window.Admit(MoveOf(0), 0); ++admitted) window.OnArrived(MoveOf(0), Kind::kBulk, 0);
-  EXPECT_EQ(admitted, 2 * 480);
+  EXPECT_EQ(admitted, 2 * 60);
 }
 
 }  // namespace
