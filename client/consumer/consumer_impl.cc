@@ -11,7 +11,6 @@ namespace jangada::client {
 namespace {
 
 /// With very many partitions each may still fetch so much at a time.
-constexpr size_t kLeastFetchBytes = 64 << 10;
 /// A piece counts as so many bytes at least, so that pieces without batches have a bound too.
 constexpr size_t kLeastPieceBytes = 64;
 
@@ -257,11 +256,6 @@ void Consumer::Impl::OnStart(const TopicPartition& where, Partition* partition,
   Continue(where, partition);
 }
 
-int32_t Consumer::Impl::FetchBytes() const {
-  const size_t share = std::max(kLeastFetchBytes, options_.buffer_bytes / partitions_.size());
-  return static_cast<int32_t>(std::min<size_t>(static_cast<size_t>(options_.fetch_bytes), share));
-}
-
 void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
   const std::string leader = core_.metadata.LeaderOf(where);
   if (leader.empty()) {
@@ -277,7 +271,7 @@ void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
   if (partition->backoff.failures() == 0) ahead_.set_trouble(where, {});
   const FetchQuery query{.where = where,
                          .offset = partition->next_offset,
-                         .max_bytes = FetchBytes(),
+                         .max_bytes = partition->fetch_size.Bytes(partitions_.size()),
                          .max_wait_ms = options_.max_wait_ms,
                          .isolation = options_.isolation,
                          .topic_id = partition->topic_id,
@@ -305,6 +299,8 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
   const auto end = EndOf(where, fetched, partition->next_offset);
   if (!end.ok()) return Fail(where, end.error());
   partition->is_caught_up = *end == partition->next_offset || *end >= fetched.high_watermark;
+  if (!partition->is_caught_up)
+    partition->fetch_size.OnAnswerWithBacklog(core_.loop.NowUs() - partition->asked_us);
   if (*end > partition->next_offset) {
     const size_t bytes = std::max(kLeastPieceBytes, BytesOf(fetched.batches));
     partition->buffered_bytes += bytes;
@@ -340,6 +336,7 @@ void Consumer::Impl::OnFailure(const TopicPartition& where, Partition* partition
     return Continue(where, partition);
   }
   ahead_.set_trouble(where, failure.error.message);
+  if (code == ErrorCode::kTimeout) partition->fetch_size.OnTimeout();
   if (code == ErrorCode::kNotLeader) {
     core_.metadata.LearnLeader(where, failure.leader_address);
   } else if (failure.disconnected) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "client/consumer/fetch_size.h"
 #include "client/consumer/poller.h"
 #include "client/consumer/read_ahead.h"
 #include "client/core.h"
@@ -41,7 +42,8 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
  private:
   struct Partition {
     explicit Partition(const ConsumerOptions& options)
-        : backoff(options.retry_backoff_ms * 1000, options.max_retry_backoff_ms * 1000) {}
+        : backoff(options.retry_backoff_ms * 1000, options.max_retry_backoff_ms * 1000),
+          fetch_size(options) {}
 
     std::optional<Start> start;  // present: a node must be asked where that is
     std::optional<int64_t> end;  // asked for before a time is: where to start if nothing is so late
@@ -55,6 +57,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
     int64_t asked_us = 0;       // when the last fetch began
     Executor::TimerId timer = 0;
     Backoff backoff;
+    FetchSize fetch_size;
     std::string topic_id;               // empty: not known yet
     std::string cluster_id;             // that `next_offset` belongs to; empty: not known yet
     std::optional<Error> out_of_range;  // why `start` is asked for
@@ -89,7 +92,6 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
   void OnMetadata(const std::string& name);
   void ExpandTopic(const std::string& name, bool gone);
   std::optional<Error> Lost(const TopicPartition& where, Partition* partition, bool gone);
-  int32_t FetchBytes() const;
   void Free(size_t bytes);
 
   Core& core_;

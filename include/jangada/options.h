@@ -145,7 +145,8 @@ enum class Isolation {
 };
 
 struct ConsumerOptions {
-  int32_t fetch_bytes = 1 << 20;                // of one partition in one answer; at most 4 MiB
+  /// Of one partition in one answer; at most 4 MiB. After a timeout the consumer asks for less.
+  int32_t fetch_bytes = 2 << 20;
   size_t buffer_bytes_per_partition = 4 << 20;  // read ahead of Poll, as stored (compressed)
   size_t buffer_bytes = 64 << 20;               // the same, over all partitions
   /// A node may hold a fetch that has nothing so long; at most 60,000. Beyond eight partitions at

@@ -4,8 +4,11 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <memory>
+#include <thread>
 
+#include "client/consumer/fetch_size.h"
 #include "tests/client/client_fixture.h"
 
 namespace jangada::client {
@@ -198,6 +201,34 @@ TEST_F(ClientTest, APausedConsumerDoesNotGoOnInANewTopicOfTheSameName) {
       .where = former.where, .offset = former.next_offset, .topic_id = former.topic_id};
   EXPECT_EQ(client_->CommitOffsets("g", {offset}, kCallTimeoutMs).error().code,
             ErrorCode::kUnknownTopic);
+}
+
+TEST_F(ClientTest, AConsumerAsksForLessWhereLargeAnswersComeTooLate) {
+  CreateTopic("t", 1, NodeId(1));
+  Produce(Node(1), One("t", 0, "a"));
+  Node(1).broker.AlterFetched([](const server::FetchRequest& request, server::FetchResult&) {
+    if (request.max_bytes > 512 << 10) std::this_thread::sleep_for(std::chrono::seconds(1));
+  });
+  Consumer consumer(*client_, {.max_wait_ms = 10, .try_timeout_ms = 500});
+  consumer.Assign({"t", 0}, 0);
+  EXPECT_EQ(consumer.Poll(kCallTimeoutMs).value().records.size(), 1U) << consumer.trouble();
+}
+
+TEST(FetchSizeTest, ItShrinksAtTimeoutsAndGrowsOnlyAfterQuickAnswers) {
+  const ConsumerOptions options;
+  FetchSize size(options);
+  EXPECT_EQ(size.Bytes(1), 2 << 20);
+  EXPECT_EQ(size.Bytes(256), 256 << 10);
+  for (int i = 0; i < 20; ++i) size.OnTimeout();
+  size.OnAnswerWithBacklog(1'000'000);
+  EXPECT_EQ(size.Bytes(1), 64 << 10);
+  for (int i = 0; i < 100; ++i) size.OnAnswerWithBacklog(1'000);
+  EXPECT_EQ(size.Bytes(1), 2 << 20);
+
+  const ConsumerOptions small{.fetch_bytes = 1};
+  FetchSize least(small);
+  least.OnTimeout();
+  EXPECT_EQ(least.Bytes(1), 1);
 }
 
 TEST_F(ClientTest, ADamagedBatchEndsItsPartitionAndNoOther) {

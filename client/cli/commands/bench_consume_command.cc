@@ -26,7 +26,7 @@ struct ConsumeBenchOptions {
   std::string topic;
   bool follow = false;
   int32_t consumers = 1;
-  ByteCount fetch_bytes{1 << 20};
+  ByteCount fetch_bytes{ConsumerOptions().fetch_bytes};
   BenchLength length{.warmup = {0}};
 };
 
