@@ -10,7 +10,6 @@
 namespace jangada::client {
 namespace {
 
-/// With very many partitions each may still fetch so much at a time.
 /// A piece counts as so many bytes at least, so that pieces without batches have a bound too.
 constexpr size_t kLeastPieceBytes = 64;
 

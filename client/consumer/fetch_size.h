@@ -12,6 +12,7 @@ namespace jangada::client {
 
 class FetchSize {
  public:
+  /// Each partition may fetch so much, even beside very many others or after many timeouts.
   static constexpr size_t kLeastBytes = 64 << 10;
 
   /// `options` outlives it.
