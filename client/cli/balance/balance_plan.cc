@@ -35,6 +35,8 @@ class BalancePlanner {
     }
     int64_t bytes = 0;
     for (Partition& partition : layout_.partitions) {
+      // Else a few bytes would keep it from every node that holds more than its share.
+      if (partition.bytes < kLeastMoveBytes) partition.bytes = 0;
       Topic& topic = topics_[partition.where.topic];
       topic.partitions.push_back(&partition);
       Count(topic, partition, 1);
@@ -84,6 +86,9 @@ class BalancePlanner {
     for (size_t i = 0; i < original_.size(); ++i) {
       const Partition& old = original_[i];
       const std::vector<int32_t>& now = layout_.partitions[i].replicas;
+      const int64_t ignored_bytes = old.bytes - layout_.partitions[i].bytes;
+      for (const int32_t node : old.replicas) plan.before[node].bytes += ignored_bytes;
+      for (const int32_t node : now) plan.after[node].bytes += ignored_bytes;
       const int64_t copies =
           std::ranges::count_if(now, [&](int32_t node) { return !Holds(old, node); });
       if (copies == 0 && now.size() == old.replicas.size() && now[0] == old.replicas[0]) continue;

@@ -87,7 +87,7 @@ TEST(BalancePlan, NewNodesGetTheirShareOfManySmallTopicsAndNothingElseIsCopied) 
   const BalancePlan plan = PlanBalance(layout, {}, false);
   for (const auto& [node, load] : plan.after) {
     EXPECT_EQ(load.replicas, 60) << node;
-    EXPECT_EQ(load.leaders, 20) << node;
+    EXPECT_NEAR(load.leaders, 20, 1) << node;  // two nodes may share no partition
   }
   int64_t copies = 0;
   for (const Move& move : plan.moves) copies += move.copies;
@@ -105,6 +105,16 @@ TEST(BalancePlan, CountsAreNotLevelledAgainstBytesOrRacks) {
   const BalancePlan plan = PlanBalance(layout, {}, false);
   EXPECT_EQ(plan.after.at(2).replicas, 10);
   EXPECT_EQ(plan.after.at(3).replicas, 5);
+}
+
+TEST(BalancePlan, NearlyEmptyReplicasAreLevelledBesideALargeOne) {
+  Layout layout = NodesIn(6);
+  Add(layout, "large", 1, {4, 5, 6}, 60 * kMiB);
+  for (int i = 0; i < 119; ++i) Add(layout, std::to_string(i), 1, {1, 2, 3}, 100);
+  const BalancePlan plan = PlanBalance(layout, {}, false);
+  for (const auto& [node, load] : plan.after) EXPECT_EQ(load.replicas, 60) << node;
+  EXPECT_EQ(plan.before.at(1).bytes, 119 * 100);
+  EXPECT_EQ(plan.after.at(1).bytes, 60 * 100);
 }
 
 TEST(BalancePlan, SmallMovesComeBeforeLargeOnes) {
