@@ -1,6 +1,8 @@
 #include "server/controller/placement.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <set>
 #include <span>
 #include <tuple>
@@ -417,7 +419,11 @@ std::optional<std::vector<record::ReplicaChange>> PlanReplacement(
   if (std::ranges::any_of(metadata.nodes, is_amiss) || IsAnyReplicaLeaving(metadata))
     return std::nullopt;
   Load load(metadata, candidates);
-  for (const auto& [name, topic] : metadata.topics) {
+  // It gets its share of a large topic in any case, so only small ones can level the totals.
+  std::multimap<size_t, const TopicInfo*, std::greater<>> largest_first;
+  for (const auto& [name, topic] : metadata.topics)
+    largest_first.emplace(topic->partitions.size(), topic.get());
+  for (const auto& [size, topic] : largest_first) {
     load.Focus(*topic);
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == kReplacementsAtOnce) return changes;

@@ -332,6 +332,29 @@ TEST(Placement, ANodeThatReplacesAnotherGetsItsShareOfEachTopic) {
   }
 }
 
+TEST(Placement, ANodeThatReplacesAnotherDoesNotLeadAllTheSmallTopics) {
+  ClusterMetadata metadata = ClusterOf(9, 3);
+  const auto create = [&](const std::string& name, int partitions) {
+    MustApply(MakeTopic(name, *PlacePartitions(metadata, AllOf(metadata), partitions, 3)),
+              &metadata);
+  };
+  create("wide", 90);
+  for (int i = 0; i < 36; ++i) create("small" + std::to_string(i), 1);
+  const std::string rack = metadata.FindNode(NodeId(3))->rack;
+  MustApply(record::RemoveNode{NodeId(3)}, &metadata);
+  MoveAndSettle(PlanRemoval(metadata, AllOf(metadata), NodeId(3), 100), &metadata);
+  MustApply(record::ForgetNode{NodeId(3)}, &metadata);
+  MustApply(record::AdmitNode{NodeId(10)}, &metadata);
+  MustApply(record::RegisterNode{MakeNode(10, rack)}, &metadata);
+  for (int round = 0; round < 20; ++round)
+    MoveAndSettle(PlanReplacement(metadata, AllOf(metadata), NodeId(10)).value(), &metadata);
+  Assignment all;
+  for (const auto& [name, topic] : metadata.topics) {
+    for (const PartitionInfo& one : topic->partitions) all.push_back(one.replicas);
+  }
+  EXPECT_NEAR(Count(all).leaders[NodeId(10)], 14, 2);
+}
+
 TEST(Placement, PlansStayWithinTheirBound) {
   ClusterMetadata metadata = ClusterOf(3, 0);
   std::vector<std::vector<NodeId>> many(50, Nodes({1, 2}));
