@@ -57,7 +57,8 @@ Placement AddPartitions(const Broker& broker, const ClusterMetadata& metadata,
       if (const std::optional<KnownLeader> leader = broker.KnownLeaderOf(where)) {
         state.leader = leader->node.value();
         for (const NodeId node : leader->lagging) state.lagging.push_back(node.value());
-        placement.lagging.insert(leader->lagging.begin(), leader->lagging.end());
+        // Else the time of a copy would count as that of a lag once the move ends.
+        if (!state.moving) placement.lagging.insert(leader->lagging.begin(), leader->lagging.end());
       }
       if (damaged.contains(partition.group)) state.damaged = damaged.at(partition.group);
       if (topic->kind == TopicKind::kRecords && !partition.replicas.empty()) {
