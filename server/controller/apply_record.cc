@@ -387,7 +387,8 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* me
     if (!topic) topic = std::make_shared<TopicInfo>(*stored);
     PartitionInfo& partition = topic->partitions.at(static_cast<size_t>(number));
     if (const Status status = CheckChange(*metadata, partition, change); !status.ok()) {
-      refused = status.error();
+      // Two tries of one move may have been planned from the same revision.
+      if (!change.by_hand || partition.replicas != change.replicas) refused = status.error();
       continue;
     }
     const size_t before = partition.replicas.size();
@@ -399,6 +400,7 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* me
     ++changed;
   }
   if (changed == 0 && refused) return *refused;
+  if (changed == 0) return 0;
   for (const auto& [first, topic] : edited) metadata->PutTopic(topic);
   return changed;
 }

@@ -190,10 +190,6 @@ class Mover {
         for (size_t i = next++; i < ready.size(); i = next++) {
           const Move& move = *ready[i]->move;
           outcome = context_.client.MovePartition(move.where, move.to, kCallTimeoutMs);
-          // A slow call is tried twice, and the later try may be refused because of the earlier.
-          if (!outcome.ok() && outcome.error().code == ErrorCode::kFailedPrecondition) {
-            outcome = context_.client.MovePartition(move.where, move.to, kCallTimeoutMs);
-          }
           if (outcome.ok()) ready[i]->began_us = NowUs();
           if (!outcome.ok() || NowUs() >= until_us) next = ready.size();
           if (!outcome.ok()) return;

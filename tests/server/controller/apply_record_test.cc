@@ -194,6 +194,19 @@ TEST(ApplyRecord, AReplicaChangeFromAnOldRevisionIsRefused) {
   EXPECT_EQ(metadata.FindGroup(GroupId(1))->revision, 2u);
 }
 
+TEST(ApplyRecord, TwoTriesOfOneMoveBothSucceed) {
+  ClusterMetadata metadata = MakeCluster({1, 2, 3});
+  MustApply(MakeTopic("a", {Nodes({1, 2})}), &metadata);
+  record::ReplicaChange move{
+      .group = GroupId(1), .revision = 1, .replicas = Nodes({3, 2}), .by_hand = true};
+  EXPECT_EQ(MustApply(record::ChangeReplicas{{move}}, &metadata), 1);
+  EXPECT_TRUE(ApplyRecord(record::ChangeReplicas{{move}}, &metadata).ok());
+  EXPECT_EQ(metadata.FindGroup(GroupId(1))->revision, 2u);
+  move.replicas = Nodes({2, 3});
+  EXPECT_EQ(CodeOf(ApplyRecord(record::ChangeReplicas{{move}}, &metadata)),
+            ErrorCode::kFailedPrecondition);
+}
+
 TEST(ApplyRecord, ANodeThatIsLeavingAPartitionComesBackOnlyWhereTheRecordSaysSo) {
   ClusterMetadata metadata = MakeCluster({1, 2, 3});
   MustApply(MakeTopic("a", {Nodes({1, 2})}), &metadata);
