@@ -247,6 +247,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   // ---- start, stop, a store that fails: replica_lifecycle.cc ----
   Status Open(const storage::GroupState& state, const raft::Membership& bootstrap,
               bool keep_machine);
+  void NoteWhetherItJoins(const storage::GroupState& state, const raft::Membership& bootstrap);
   void BootstrapGroup();
   void CancelTimers();
   void StopWork();

@@ -27,8 +27,8 @@ bool WasJoining(const storage::GroupState& state, const raft::Membership& bootst
 
 }  // namespace
 
-Status Replica::Open(const storage::GroupState& state, const raft::Membership& bootstrap,
-                     bool keep_machine) {
+void Replica::NoteWhetherItJoins(const storage::GroupState& state,
+                                 const raft::Membership& bootstrap) {
   // It may have been here before, have voted and acknowledged, and been erased when it was moved
   // away: with its vote a candidate that knows of none of that could win a second time.
   joining_ = state.IsEmpty() && bootstrap.IsEmpty();
@@ -38,6 +38,11 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
   must_mark_join_ = joining_ || (holds_nothing && state.damaged);
   if (core_.counters().damage_found == 0 && WasJoining(state, bootstrap, core_.options().raft.self))
     joining_ = true;
+}
+
+Status Replica::Open(const storage::GroupState& state, const raft::Membership& bootstrap,
+                     bool keep_machine) {
+  NoteWhetherItJoins(state, bootstrap);
   const bool is_damaged = state.damaged && !joining_;
   AppliedState next;
   raft::Position covered;  // of the checkpoint
