@@ -231,6 +231,7 @@ class RecoverGroupsTest(unittest.TestCase):
         """With -E, or kcat exits when the nodes that lack their majority close its connections."""
         member = self.enterContext(subprocess.Popen(
             ["kcat", "-q", "-E", "-b", self.cluster.address(1, "kafka"), "-G", group, "-X", "session.timeout.ms=6000",
+             "-X", "reconnect.backoff.max.ms=500",  # by default it may stay away for longer than its session lasts
              "-X", "enable.auto.offset.store=false", "events"], stdout=subprocess.DEVNULL))
         self.addCleanup(member.kill)
         wait_until(lambda: json.loads(self.do("group", "describe", group, "-o", "json"))["members"], 60, "it to join")
