@@ -244,7 +244,9 @@ class BalancePlanner {
     for (auto& [name, topic] : topics_) {
       for (Partition* partition : topic.partitions) partitions.emplace_back(&topic, partition);
     }
-    std::ranges::stable_sort(partitions, {}, [](const auto& one) { return one.second->bytes; });
+    std::ranges::stable_sort(partitions, {}, [this](const auto& one) {
+      return original_[static_cast<size_t>(one.second - layout_.partitions.data())].bytes;
+    });
     const auto replicas_of = [this](int32_t node) { return total_[node].replicas; };
     bool changed = false;
     for (int64_t gap = std::ssize(partitions) + 2; gap >= 2 && !available_.empty();

@@ -87,7 +87,7 @@ TEST(BalancePlan, NewNodesGetTheirShareOfManySmallTopicsAndNothingElseIsCopied) 
   const BalancePlan plan = PlanBalance(layout, {}, false);
   for (const auto& [node, load] : plan.after) {
     EXPECT_EQ(load.replicas, 60) << node;
-    EXPECT_NEAR(load.leaders, 20, 1) << node;  // two nodes may share no partition
+    EXPECT_EQ(load.leaders, 20) << node;
   }
   int64_t copies = 0;
   for (const Move& move : plan.moves) copies += move.copies;
