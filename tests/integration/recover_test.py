@@ -2,11 +2,15 @@
 them fresh, with every record that the lost disks did not hold alone. Judged by what the topics then hold.
 """
 
+import fcntl
 import json
+import os
 import pathlib
 import socket
+import struct
 import subprocess
 import tempfile
+import termios
 import unittest
 
 from tests.fixture.local_cluster import wait_until
@@ -18,6 +22,10 @@ PATIENCE = "60s"
 
 def numbers(begin: int, end: int) -> list[str]:
     return [str(number) for number in range(begin, end)]
+
+
+def unread_bytes(pipe: int) -> int:
+    return struct.unpack("i", fcntl.ioctl(pipe, termios.FIONREAD, bytes(4)))[0]
 
 
 class RecoverTest(unittest.TestCase):
@@ -124,6 +132,31 @@ class RecoverTest(unittest.TestCase):
         pathlib.Path(self.plan).write_text(json.dumps(plan))
         self.do("recover", "--apply", self.plan, "--yes")
         self.expect_everything_from_three_nodes([])
+
+    def test_a_node_that_takes_a_lost_id_during_the_recovery_stays(self) -> None:
+        self.lose(2, 3)
+        self.recover_from_node_1()
+        apply = ("recover", "--apply", self.plan, "--yes")
+        before_the_removals, found, _ = self.do(*apply).partition("node 2 is out of the cluster")
+        self.assertTrue(found, before_the_removals)
+
+        # The pipe has room only for the earlier lines, so the command waits there before it removes node 3.
+        ours, its = os.pipe()
+        capacity = fcntl.fcntl(its, fcntl.F_SETPIPE_SZ, 1)
+        os.write(its, bytes(capacity - len(before_the_removals.encode())))
+        recovery = self.enterContext(subprocess.Popen(self.cli.words(apply), env=self.cli.environment, stdout=its,
+                                                      stderr=subprocess.PIPE))
+        output = self.enterContext(open(ours, "rb"))
+        os.close(its)
+        wait_until(lambda: unread_bytes(ours) == capacity, 60, "the recovery to come to the removals")
+        self.do("node", "add", "3")
+        self.cluster.start(3)
+
+        output.read()
+        _, errors = recovery.communicate(timeout=90)
+        self.assertEqual(recovery.returncode, 0, errors)
+        nodes = json.loads(self.do("cluster", "status", "-o", "json"))["nodes"]
+        self.assertEqual([node["node"] for node in nodes], [1, 3])
 
     def test_a_producer_that_outlives_its_coordinators_majority_is_fenced(self) -> None:
         transaction = OpenTransaction(self, self.cli, "one")
