@@ -167,7 +167,7 @@ void BackupRounds::OnCollected(const TailRequest& request, std::vector<ShardTail
     for (const Claim& claim : std::span(part.claims).first(part.partition_claims)) {
       if (claim.complete_ms == 0) continue;
       tail.summary.complete_ms = std::min(tail.summary.complete_ms, claim.complete_ms);
-      ++tail.summary.complete_partitions;
+      tail.summary.complete.insert(claim.group);
     }
     needs_from_ms = std::min(needs_from_ms, part.needs_from_ms);
     has_erased = has_erased && part.has_erased;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,9 +27,9 @@ class BackupRounds {
   void RepeatAllNotes() { repeats_all_ = true; }
 
   /// Of the last tail that was written: up to this date all those partitions are complete that ever
-  /// were, and so many these are.
+  /// were. The date says nothing of a partition that has come to this node since.
   int64_t complete_ms() const { return written_.complete_ms; }
-  int32_t complete_partitions() const { return written_.complete_partitions; }
+  bool IsComplete(GroupId partition) const { return written_.complete.contains(partition); }
   /// A serialized CommitReport, as of that tail.
   const Bytes& commit_report() const { return written_.commit_report; }
   bool is_deposed() const { return is_deposed_; }
@@ -38,7 +39,7 @@ class BackupRounds {
  private:
   struct Summary {
     int64_t complete_ms = 0;
-    int32_t complete_partitions = 0;
+    std::set<GroupId> complete = {};
     Bytes commit_report = {};
   };
   /// What a shard added to the last tail.

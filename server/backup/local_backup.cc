@@ -143,7 +143,8 @@ void LocalBackup::MakeReport(Callback<v1::NodeBackup> done) {
     return done(BareReport(node_.broker.self(), "it has no object_storage.url"));
   }
   const std::shared_ptr<const BackupState> backup = node_.bucket->backup();
-  auto on_shards = [this, done = std::move(done)](const std::vector<v1::NodeBackup>& all) mutable {
+  auto on_shards = [this,
+                    done = std::move(done)](const std::vector<backup::ShardReport>& all) mutable {
     v1::NodeBackup report = backup::ReportOfNode(parts_->sources(), all);
     {
       const std::lock_guard lock(report_mutex_);
@@ -151,11 +152,11 @@ void LocalBackup::MakeReport(Callback<v1::NodeBackup> done) {
     }
     done(std::move(report));
   };
-  node_.replicas.AskAllShards<v1::NodeBackup>(
+  node_.replicas.AskAllShards<backup::ShardReport>(
       [is_restoring = backup != nullptr && backup->IsRestoring()](ShardReplicas& host) {
         return backup::ReportOfShard(host, is_restoring);
       },
-      PostedTo<std::vector<v1::NodeBackup>>(executor_, std::move(on_shards)));
+      PostedTo<std::vector<backup::ShardReport>>(executor_, std::move(on_shards)));
 }
 
 v1::NodeBackup LocalBackup::Report() const {

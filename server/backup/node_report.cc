@@ -88,34 +88,38 @@ void AddUse(bucket::Bucket& bucket, v1::NodeBackup* report) {
 
 }  // namespace
 
-v1::NodeBackup ReportOfShard(ShardReplicas& host, bool is_restoring) {
-  v1::NodeBackup report;
+ShardReport ReportOfShard(ShardReplicas& host, bool is_restoring) {
+  ShardReport report;
   for (const GroupId group : host.Groups()) {
     if (host.FindTransactions(group) != nullptr && host.Find(group)->replica().IsReadyLeader()) {
-      report.set_coordinates_transactions(true);
+      report.sums.set_coordinates_transactions(true);
     }
     Partition* partition = host.FindPartition(group);
     const BucketLeader* leader = partition == nullptr ? nullptr : partition->bucket_leader();
     if (leader == nullptr) continue;
-    AddPartition(*partition, *leader, &report);
-    if (is_restoring) report.add_restored_groups(group.value());
+    report.partitions.push_back(group);
+    AddPartition(*partition, *leader, &report.sums);
+    if (is_restoring) report.sums.add_restored_groups(group.value());
   }
   return report;
 }
 
-v1::NodeBackup ReportOfNode(const ReportSources& sources,
-                            const std::vector<v1::NodeBackup>& shards) {
+v1::NodeBackup ReportOfNode(const ReportSources& sources, const std::vector<ShardReport>& shards) {
   bucket::Bucket& bucket = sources.context.bucket;
   v1::NodeBackup report;
   report.set_node(sources.context.broker.self().value());
   report.set_url(bucket.config().url);
   report.set_uploads(bucket.ownership() == bucket::Ownership::kOwner);
-  for (const v1::NodeBackup& shard : shards) AddShard(shard, &report);
+  for (const ShardReport& shard : shards) {
+    AddShard(shard.sums, &report);
+    for (const GroupId partition : shard.partitions) {
+      if (sources.rounds.IsComplete(partition)) continue;
+      report.set_incomplete_partitions(report.incomplete_partitions() + 1);
+    }
+  }
   const int64_t complete_ms = sources.rounds.complete_ms();
   report.set_complete_ms(
       std::min(complete_ms, sources.coordinator.imaged_ms().value_or(complete_ms)));
-  report.set_incomplete_partitions(
-      std::max(0, report.partitions() - sources.rounds.complete_partitions()));
   for (const GroupId group : sources.restore.restored_coordinators()) {
     report.add_restored_groups(group.value());
   }

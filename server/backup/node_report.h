@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "jangada/v1/backup.pb.h"
 #include "server/backup/backup_coordinator.h"
@@ -12,8 +13,13 @@
 
 namespace jangada::server::backup {
 
-/// What the partitions say that are led on one shard. On that shard.
-v1::NodeBackup ReportOfShard(ShardReplicas& host, bool is_restoring);
+/// What the partitions say that are led on one shard.
+struct ShardReport {
+  v1::NodeBackup sums = {};
+  std::vector<GroupId> partitions = {};
+};
+/// On that shard.
+ShardReport ReportOfShard(ShardReplicas& host, bool is_restoring);
 
 struct ReportSources {
   const Context& context;
@@ -23,8 +29,7 @@ struct ReportSources {
   const RestoreDriver& restore;
   const BucketProbe& probe;
 };
-v1::NodeBackup ReportOfNode(const ReportSources& sources,
-                            const std::vector<v1::NodeBackup>& shards);
+v1::NodeBackup ReportOfNode(const ReportSources& sources, const std::vector<ShardReport>& shards);
 
 /// `last_complete_ms`: the last date up to which its part was complete, or else when it began.
 void NoteTroubles(const ReportSources& sources, const v1::NodeBackup& report,

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import json
+import re
 import subprocess
 import threading
 import time
@@ -23,7 +24,7 @@ from tests.backup.case import (
     values,
 )
 from tests.backup.stock_clients import Reader
-from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_upload, tiered
+from tests.fixture.backups import PATIENCE, await_backup, await_chunks, await_upload, now_ms, tiered
 from tests.fixture.local_cluster import wait_until
 
 OWN_MOUNTS = ("unshare", "--map-root-user", "--mount")
@@ -153,6 +154,41 @@ class BucketFaultsTest(BucketCase):
             self.bucket.set_faults()
             self.assertEqual(reader.result(), ["again", "new"])
         self.assertEqual(consume(cluster, "jobs", "--queue", "workers", "--count", 1), ["again"])
+
+    def test_a_node_that_has_swapped_partitions_does_not_date_the_new_one_by_the_old_one(self):
+        cluster = self.start(nodes=3)
+        cluster.do("topic", "create", "swapped", "--assignment", 1, "--assignment", 2)
+        await_upload(cluster.json)
+
+        def refuse_tails_of(node):
+            def is_its_tail(request):
+                return re.search(rf"/tails/\d+-{node}-", request.path) is not None
+            self.bucket.set_faults(shares={"denied": 1.0}, only=["put"], only_if=is_its_tail)
+
+        def await_node(node, condition, what):
+            return await_backup(cluster.json, lambda status: condition(status["nodes"][node - 1]), what)
+
+        refuse_tails_of(1)
+        await_node(1, lambda node: node["problem"], "node 1 to fail")
+        produce(cluster, "swapped", ["not in the bucket"], "--partition", "0")
+        acknowledged_ms = now_ms()
+
+        def is_past_the_record(node):
+            return (node["complete_ms"] or 0) > acknowledged_ms
+        await_node(2, is_past_the_record, "a later tail of node 2")
+        await_node(3, is_past_the_record, "a later round of node 3")
+        self.bucket.set_faults(shares={"denied": 1.0}, only=["put"], only_if=lambda request: "/tails/" in request.path)
+        cluster.do("partition", "move", "swapped", 0, "--replicas", 2, "--wait")
+        cluster.do("partition", "move", "swapped", 1, "--replicas", 1, "--wait")
+        refuse_tails_of(2)
+        status = await_node(1, lambda node: is_past_the_record(node) and node["incomplete_partitions"] == 0,
+                            "node 1 to upload its new partition")
+
+        self.assertEqual(self.holders("not in the bucket"), [])
+        self.assertEqual((status["complete_ms"], status["incomplete_partitions"]), (None, 1), status)
+        self.bucket.set_faults()
+        await_upload(cluster.json)
+        self.assertNotEqual(self.holders("not in the bucket"), [])
 
     def test_the_sweep_replaces_a_lost_image(self):
         cluster = self.start("object_storage.delete_delay_ms=2000")
