@@ -69,6 +69,13 @@ class Reader:
             raise Failed(f"it ended: {self._program.last_error()}")
         return None
 
+    def describe(self) -> str:
+        """What has become of the program, for a failure. Kafka Connect prints its errors in place of values."""
+        code = self._program.process.poll()
+        state = "it still runs" if code is None else f"it has ended with {code}"
+        printed = [line[:300] for line in list(self._program.lines.queue)[:3] if line is not None]
+        return f"{state}; first on stdout: {printed or 'nothing'}; last on stderr: {self._program.last_error()}"
+
     def expect(self, expected: Sequence[str]) -> None:
         deadline = time.monotonic() + SECONDS
         for number, value in enumerate(expected):
@@ -114,7 +121,8 @@ def read_tiered(bucket: StandIn, words: Words, topic: str) -> None:
         downloads = bucket.counts()["get"]
         with reading(words, cluster, topic) as reader:
             if not bucket.await_count("get", downloads + 2, SECONDS):
-                raise Failed("it did not ask again after an error")
+                raise Failed(f"it did not ask again after an error: {bucket.counts()['get'] - downloads} downloads "
+                             f"were tried, and {reader.describe()}")
             bucket.set_faults(delay_s=SLOW_SECONDS, only=["get"])
             reader.expect(sent)
             reader.expect_rest()

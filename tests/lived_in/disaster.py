@@ -55,4 +55,6 @@ def _check_plan(plan: Any, least_complete_ms: int, kept_ms: int) -> None:
     if plan["complete_ms"] < least_complete_ms:
         raise AssertionError(f"the backup is complete up to {least_complete_ms - plan['complete_ms']} ms too early")
     if plan["repeats_from_ms"] < kept_ms:
-        raise AssertionError(f"groups and queues go back {kept_ms - plan['repeats_from_ms']} ms too far")
+        dates = {name: plan[name] - kept_ms for name in ("complete_ms", "positions_ms")}
+        raise AssertionError(f"groups and queues go back {kept_ms - plan['repeats_from_ms']} ms too far; "
+                             f"counted from the same moment, the plan has {dates}")
