@@ -4,7 +4,8 @@ jangada_test(client_tests
     cli/bench/bench_test.cc cli/cli_test.cc cli/command_line_test.cc
     cli/compaction_test.cc cli/dev/dev_test.cc cli/input/retention_test.cc cli/input/setting_units_test.cc
     cli/output/partition_report_test.cc cli/parser/arguments_test.cc cli/parser/completion_test.cc
-    cli/parser/suggest_test.cc cli/parser/values_test.cc cli/recover/recover_plan_test.cc cli/settings/profile_test.cc
+    cli/parser/suggest_test.cc cli/parser/values_test.cc cli/recover/recover_plan_test.cc
+    cli/recover/recover_survey_test.cc cli/settings/profile_test.cc
     cli/status/catch_up_watch_test.cc cli/stream_commands_test.cc client_test.cc consumer_assignment_test.cc
     consumer_test.cc mirror/broker_views_test.cc mirror/copy_test.cc mirror/source_options_test.cc
     producer/partition_queue_test.cc producer_test.cc

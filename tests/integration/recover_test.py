@@ -2,6 +2,7 @@
 them fresh, with every record that the lost disks did not hold alone. Judged by what the topics then hold.
 """
 
+import contextlib
 import fcntl
 import json
 import os
@@ -12,6 +13,7 @@ import subprocess
 import tempfile
 import termios
 import unittest
+from collections.abc import Iterator
 
 from tests.fixture.local_cluster import wait_until
 from tests.integration.cli_harness import Cli, harness
@@ -133,7 +135,9 @@ class RecoverTest(unittest.TestCase):
         self.do("recover", "--apply", self.plan, "--yes")
         self.expect_everything_from_three_nodes([])
 
-    def test_a_node_that_takes_a_lost_id_during_the_recovery_stays(self) -> None:
+    @contextlib.contextmanager
+    def recovery_overtaken_by_a_new_node_3(self) -> Iterator[subprocess.Popen[bytes]]:
+        """It waits before the removal of node 3 while the block runs, and has ended afterwards."""
         self.lose(2, 3)
         self.recover_from_node_1()
         apply = ("recover", "--apply", self.plan, "--yes")
@@ -151,12 +155,23 @@ class RecoverTest(unittest.TestCase):
         wait_until(lambda: unread_bytes(ours) == capacity, 60, "the recovery to come to the removals")
         self.do("node", "add", "3")
         self.cluster.start(3)
-
+        yield recovery
         output.read()
-        _, errors = recovery.communicate(timeout=90)
-        self.assertEqual(recovery.returncode, 0, errors)
-        nodes = json.loads(self.do("cluster", "status", "-o", "json"))["nodes"]
-        self.assertEqual([node["node"] for node in nodes], [1, 3])
+        recovery.wait(timeout=90)
+
+    def members(self) -> list[int]:
+        return [node["node"] for node in json.loads(self.do("cluster", "status", "-o", "json"))["nodes"]]
+
+    def test_a_node_that_takes_a_lost_id_during_the_recovery_stays(self) -> None:
+        with self.recovery_overtaken_by_a_new_node_3() as recovery:
+            pass
+        self.assertEqual((recovery.returncode, self.members()), (0, [1, 3]), recovery.stderr.read())
+
+    def test_a_recovery_that_cannot_tell_who_has_a_lost_id_removes_nobody(self) -> None:
+        with self.recovery_overtaken_by_a_new_node_3() as recovery:
+            self.enterContext(socket.create_server(("127.0.0.1", self.cluster.port("grpc", 2))))  # as a node that hangs
+        self.assertEqual((recovery.returncode, self.members()), (5, [1, 3]))
+        self.assertIn(b"does not report what it holds", recovery.stderr.read())
 
     def test_a_producer_that_outlives_its_coordinators_majority_is_fenced(self) -> None:
         transaction = OpenTransaction(self, self.cli, "one")

@@ -344,14 +344,15 @@ Status Recoverer::DropLostReplicas() {
   return {};
 }
 
-/// An empty node may take a lost id as soon as it is free, even before the removal is answered.
-bool Recoverer::IsReplaced(const v1::PlannedNode& lost) {
-  const Result<Surveys> surveys = Look();
-  const v1::SurveyResponse* controller = surveys.ok() ? LeaderAmong(*surveys) : nullptr;
-  return controller != nullptr &&
-         std::ranges::any_of(controller->nodes(), [&lost](const v1::SurveyedNode& node) {
-           return node.node_id() == lost.node_id() && node.disk_id() != lost.disk_id();
-         });
+/// Whether its lost disk still has the id. An empty node may take the id as soon as it is free,
+/// even before the removal is answered, and a removal would then hit that node.
+Result<bool> Recoverer::IsMember(const v1::PlannedNode& lost) {
+  TRY_ASSIGN(const Surveys surveys, Look());
+  const v1::SurveyResponse* controller = LeaderAmong(surveys);
+  if (controller == nullptr) return Error{ErrorCode::kUnavailable, "the controller has no leader"};
+  return std::ranges::any_of(controller->nodes(), [&lost](const v1::SurveyedNode& node) {
+    return node.node_id() == lost.node_id() && node.disk_id() == lost.disk_id();
+  });
 }
 
 /// By the ordinary request, which also says why it is not possible. A node that holds what is lost
@@ -374,7 +375,8 @@ Status Recoverer::RemoveNodes() {
       continue;
     }
     const Status removed = Persist([&]() -> Status {
-      if (IsReplaced(node)) return {};
+      TRY_ASSIGN(const bool is_member, IsMember(node));
+      if (!is_member) return {};
       const Status status = to_.client.RemoveNode(node.node_id(), kStepMs);
       if (!status.ok() && status.error().code == ErrorCode::kNotFound) return {};
       // Who leads what is told around within a second or so.

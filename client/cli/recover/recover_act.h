@@ -63,7 +63,7 @@ class Recoverer {
   Status CheckWhole(const v1::PlannedLoss& loss);
 
   Status DropLostReplicas();
-  bool IsReplaced(const v1::PlannedNode& lost);
+  Result<bool> IsMember(const v1::PlannedNode& lost);
   Status RemoveNodes();
   const std::string& AddressOf(int32_t node) const;
   bool IsGone(int32_t node) const;
