@@ -149,13 +149,26 @@ void Acquirer::AnswerOnceConfirmed(Call call, AcquiredRecords acquired) {
 }
 
 void Acquirer::UnlockUnanswered(int64_t by_us) {
-  while (!unconfirmed_.empty() && unconfirmed_.begin()->second.locked_us <= by_us) {
-    const auto oldest = unconfirmed_.extract(unconfirmed_.begin());
-    Unlock(oldest.mapped().worker, oldest.mapped().ranges);
+  UnlockUnansweredIf(
+      [by_us](const QueueWorkerRef&, int64_t locked_us) { return locked_us <= by_us; });
+}
+
+void Acquirer::UnlockUnansweredOf(const std::string& member) {
+  UnlockUnansweredIf(
+      [&member](const QueueWorkerRef& worker, int64_t) { return worker.member == member; });
+}
+
+void Acquirer::UnlockUnansweredIf(
+    const std::function<bool(const QueueWorkerRef&, int64_t)>& is_chosen) {
+  for (auto next = unconfirmed_.begin(); next != unconfirmed_.end();) {
+    const auto answer = next++;
+    if (!is_chosen(answer->second.worker, answer->second.locked_us)) continue;
+    Unlock(answer->second.worker, answer->second.ranges);
+    unconfirmed_.erase(answer);
   }
-  if (calls_.empty() || calls_.front().builder.records() == 0 || calls_.front().locked_us > by_us)
-    return;
+  if (calls_.empty()) return;
   Call& call = calls_.front();
+  if (call.builder.records() == 0 || !is_chosen(call.request.worker, call.locked_us)) return;
   Unlock(call.request.worker, std::exchange(call.builder, {}).Build().ranges);
   call.is_suspect = false;
 }

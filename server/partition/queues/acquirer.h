@@ -7,8 +7,10 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
+#include <string>
 
 #include "base/busy_mark.h"
 #include "server/partition/queues/acquired_records_builder.h"
@@ -40,6 +42,8 @@ class Acquirer {
   std::string WhyFull() const;
   /// Unlocks the records that no worker has been told of yet, if their call began to lock by then.
   void UnlockUnanswered(int64_t by_us);
+  /// Unlocks all records of the member that it has not been told of yet.
+  void UnlockUnansweredOf(const std::string& member);
   /// The error of the last read if it met damaged data; otherwise empty.
   const std::string& damage() const { return damage_; }
   const LocalReadFallback& fallback() const { return fallback_; }
@@ -74,6 +78,8 @@ class Acquirer {
   void Resume(const BusyMark::Hold& hold);
   void Answer();
   void AnswerOnceConfirmed(Call call, AcquiredRecords acquired);
+  /// `is_chosen` gets the worker of each call, and the time at which that began to lock.
+  void UnlockUnansweredIf(const std::function<bool(const QueueWorkerRef&, int64_t)>& is_chosen);
   void Unlock(const QueueWorkerRef& worker, const std::vector<AcquiredRange>& ranges);
   int64_t LocksLeft() const;
   std::optional<Candidate> Choose() const;

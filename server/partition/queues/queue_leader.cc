@@ -95,7 +95,11 @@ void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
     }
   }
   if (core_.table.has_changes()) backlog_.OnProgress();
-  if (request.releases_rest) core_.table.ReleaseAllOf(request.worker.member, now);
+  if (request.releases_rest) {
+    // A delivery that has not left the leader has not failed.
+    acquirer_.UnlockUnansweredOf(request.worker.member);
+    core_.table.ReleaseAllOf(request.worker.member, now);
+  }
   SchedulePoll();
   journal_.Await(
       [answer = std::move(answer), done = std::move(done)](const Status& logged) mutable {

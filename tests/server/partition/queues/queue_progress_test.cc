@@ -127,6 +127,29 @@ TEST(QueueProgress, ALockThatRunsOutBeforeTheLeaderIsConfirmedCostsNoDelivery) {
   EXPECT_EQ(queue.Take("b", 1), Offsets{0});
 }
 
+TEST(QueueProgress, AWorkerThatLeavesBeforeItIsAnsweredCostsNoDelivery) {
+  QueueCluster queue(Settings{{"share.delivery.count.limit", "1"}});
+  queue.Add(3);
+  ASSERT_EQ(queue.Take("leaving", 1), Offsets{0});
+  const int leader = queue.AwaitOpen();
+  queue.Isolate(leader);
+  const auto answers = std::make_shared<std::map<std::string, Offsets>>();
+  for (const char* member : {"leaving", "staying"}) {
+    queue.partition(leader).queues().Acquire(
+        {.worker = {"q", member, {}}, .max_records = 1, .is_exact = true},
+        [answers, member](const auto& got) { (*answers)[member] = OffsetsOf(got.value()); });
+  }
+  queue.RunFor(10'000);
+  ASSERT_EQ(queue.Backlog().in_flight, 3);
+  queue.partition(leader).queues().Acknowledge(
+      {.worker = {"q", "leaving", {}}, .releases_rest = true}, [](const auto&) {});
+  queue.Heal();
+  queue.RunFor(TestCluster::kSecond / 2);
+  ASSERT_EQ(queue.Leader(), leader);
+  EXPECT_EQ(*answers, (std::map<std::string, Offsets>{{"leaving", {}}, {"staying", {2}}}));
+  EXPECT_EQ(queue.Take("next", 10), Offsets{1});
+}
+
 TEST(QueueProgress, TheAgeOfTheOldestLeavesOutDelaysAndHidesNoRecordThatHadNone) {
   constexpr int64_t kHourMs = 3'600'000;
   QueueCluster queue({{"share.deliver.at.enable", "true"}, {"share.retry.backoff.ms", "100000"}});
