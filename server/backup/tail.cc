@@ -60,7 +60,7 @@ BlockPlace PlaceOf(const TailDirectory& directory, const TailDirectory::Partitio
     position += before.piece().bytes();
   }
   const TailDirectory::Piece& piece = note != nullptr ? note->piece() : directory.commits();
-  return {std::move(key), {position, piece.bytes()}, piece.crc()};
+  return {std::move(key), {position, piece.bytes()}, piece.crc(), name.date_ms};
 }
 
 Result<v1::bucket::PendingCommits> DecodeCommits(std::string_view block, const BlockPlace& place) {

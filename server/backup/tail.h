@@ -38,6 +38,7 @@ struct BlockPlace {
   std::string key;
   storage::ByteRange range;
   uint32_t crc = 0;
+  int64_t tail_ms = 0;
 };
 /// Of the note's piece, or without one of the tail's commits.
 BlockPlace PlaceOf(const TailDirectory& directory, const TailDirectory::PartitionNote* note,

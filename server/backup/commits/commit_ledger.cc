@@ -147,7 +147,9 @@ void CommitLedger::Add(const CommitsMessage& commits, const CommitWatermark& wat
     for (const Commit& commit : log.commits()) {
       const CommitStamp stamp = ReadStamp(commit.stamp());
       if (watermark.through.Covers(stamp)) continue;
-      logs_[GroupId(log.group())].try_emplace({commit.serial(), stamp}, commit);
+      Log& known = logs_[GroupId(log.group())];
+      Commit& kept = known.try_emplace({commit.serial(), stamp}, commit).first->second;
+      kept.set_date_ms(std::min(kept.date_ms(), commit.date_ms()));
     }
   }
 }

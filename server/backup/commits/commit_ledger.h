@@ -49,7 +49,8 @@ class CommitLedger {
   /// In the order of the log. After a recovery two commits may have one serial number.
   using Log = std::map<std::pair<uint64_t, CommitStamp>, Commit>;
 
-  /// Commits that the watermark has passed are left out. Those of several leaders may overlap.
+  /// Commits that the watermark has passed are left out. Those of several leaders may overlap;
+  /// a commit then has the earliest of its dates.
   void Add(const CommitsMessage& commits, const CommitWatermark& watermark);
   /// REQUIRES: of each log it has all pending commits up to the last that it has.
   CommitFates Judge(const LogEnds& ends) const;

@@ -145,7 +145,8 @@ void ReportLimit(GroupId group, const Replica& replica,
   if (!left_out.empty()) {
     through = left_out.front().stamp;
     --through.index;
-    date_ms = std::min(date_ms, left_out.front().date_ms);
+    const int64_t first_ms = left_out.front().date_ms;
+    date_ms = IsFromFastClock(first_ms, date_ms) ? 0 : std::min(date_ms, first_ms);
   }
   v1::bucket::CommitReport::Coordinator* coordinator = report->add_coordinators();
   WriteStamp(through, coordinator->mutable_through());

@@ -9,6 +9,13 @@
 
 namespace jangada::server::backup {
 
+/// Whether a commit's own date must be wrong, because it lies after that of a tail which has the
+/// commit. Dates on which the nodes agree may still differ a little.
+constexpr bool IsFromFastClock(int64_t commit_ms, int64_t tail_ms) {
+  constexpr int64_t kMostSkewMs = 2'000;
+  return commit_ms - kMostSkewMs > tail_ms;
+}
+
 class NotedDates {
  public:
   /// The tail of this date is taken while the serial numbers of the pending commits span this

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/troubles.h"
 #include "server/backup/commits/commit_ledger.h"
+#include "server/backup/commits/noted_dates.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -59,8 +60,9 @@ std::pair<CommitStamp, int64_t> KeptThrough(const CommitReport::Coordinator& coo
   for (const auto& [place, commit] : log->second) {
     const CommitStamp& stamp = place.second;
     if (stamp > reported || !fates.at(stamp).is_dropped) continue;
+    const bool is_misdated = IsFromFastClock(commit.date_ms(), coordinator.through_ms());
     return {{stamp.coordinator, stamp.term, stamp.index - 1},
-            std::min(coordinator.through_ms(), commit.date_ms())};
+            is_misdated ? 0 : std::min(coordinator.through_ms(), commit.date_ms())};
   }
   return {reported, coordinator.through_ms()};
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "server/backup/commits/noted_dates.h"
 #include "server/backup/offset_notes.h"
 #include "server/backup/point/point_builder.h"
 
@@ -112,6 +113,17 @@ void FindLostInputs(const ConsumerGroups& groups, RestorePoint* point) {
 }
 
 }  // namespace
+
+void AddCommitsOfTail(CommitsMessage commits, int64_t tail_ms, const RestorePoint& point,
+                      CommitLedger* ledger) {
+  for (CommitsMessage::Log& log : *commits.mutable_logs()) {
+    for (CommitsMessage::Commit& commit : *log.mutable_commits()) {
+      if (!IsFromFastClock(commit.date_ms(), tail_ms)) continue;
+      commit.set_date_ms(point.known.DecisionsBefore(commit.stamp().coordinator(), tail_ms));
+    }
+  }
+  ledger->Add(commits, point.transactions.watermark);
+}
 
 void DropIncompleteCommits(const CommitLedger& ledger, RestorePoint* point) {
   const CommitFates fates = ledger.Judge(EndsOf(*point));

@@ -7,6 +7,11 @@
 
 namespace jangada::server::backup {
 
+/// Adds the commits that the point's tail of this date has. One whose date is from a fast clock
+/// gets the earliest date at which it may have been acknowledged.
+void AddCommitsOfTail(CommitsMessage commits, int64_t tail_ms, const RestorePoint& point,
+                      CommitLedger* ledger);
+
 /// `ledger`: the commits of the point's blocks. Partitions get the transactions that they must
 /// abort, and the offsets of those are undone.
 void DropIncompleteCommits(const CommitLedger& ledger, RestorePoint* point);

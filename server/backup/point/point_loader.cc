@@ -170,11 +170,14 @@ class PointLoader : public std::enable_shared_from_this<PointLoader> {
 
   void OnCommits(size_t number, const Result<Bytes>& block) {
     const BlockPlace& place = pass_.transactions.blocks[number];
-    const Result<CommitsMessage> commits =
+    Result<CommitsMessage> commits =
         block.ok() ? DecodeCommits(block->view(), place) : block.error();
     if (!commits.ok() && !IsDamage(commits.error())) return done_(commits.error());
-    if (commits.ok()) ledger_.Add(*commits, pass_.transactions.watermark);
-    if (!commits.ok()) pass_.faults.push_back({place.key, "is damaged"});
+    if (commits.ok()) {
+      AddCommitsOfTail(*std::move(commits), place.tail_ms, pass_, &ledger_);
+    } else {
+      pass_.faults.push_back({place.key, "is damaged"});
+    }
     ReadCommits(number + 1);
   }
 

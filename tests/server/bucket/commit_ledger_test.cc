@@ -228,6 +228,25 @@ TEST_F(WatermarkOfCommits, StopsBeforeTheFirstThatIsNotWhole) {
   EXPECT_EQ(Passed(kCredits + 1), 19U);
 }
 
+TEST_F(WatermarkOfCommits, VouchesForNoDateBesideAnIncompleteCommitFromAFastClock) {
+  Commit({.index = 10, .writes = {{kCredits, 0}}});
+  auto coordinators = std::make_shared<TopicInfo>();
+  coordinators->name = kTransactionsTopic;
+  coordinators->partitions.emplace_back().group = GroupId(kCoordinator);
+  ClusterMetadata image;
+  image.PutTopic(coordinators);
+  image.next_group = kCredits;
+  v1::bucket::CommitReport report;
+  WriteStamp({kCoordinator, 1, 100}, report.add_coordinators()->mutable_through());
+  report.mutable_coordinators(0)->set_through_ms(100);
+  *report.mutable_pending() = All();
+  EXPECT_EQ(WatermarkOf({report}, image, 1).whole_before_ms(), 10);
+
+  logs_[kCoordinator].mutable_commits(0)->set_date_ms(3'600'000);
+  *report.mutable_pending() = All();
+  EXPECT_EQ(WatermarkOf({report}, image, 1).whole_before_ms(), 0);
+}
+
 TEST_F(WatermarkOfCommits, WaitsForTheImageOfANewTopic) {
   Commit({.index = 10, .writes = {{kDebits, 0}, {kCredits, 0}}});
   EXPECT_EQ(Passed(/*next_group=*/kCredits), 9U);

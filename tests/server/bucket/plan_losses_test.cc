@@ -92,7 +92,11 @@ class PlanOfTails : public ::testing::Test {
         if (builder.Needs(name.first)) builder.Add({{name.first, NodeId(name.second), 1}, 1}, tail);
       }
       builder.Finish();
-      DropIncompleteCommits(ledger_, &point_);
+      CommitLedger ledger = ledger_;
+      for (const auto& [tail_ms, commits] : commits_of_tails_) {
+        AddCommitsOfTail(commits, tail_ms, point_, &ledger);
+      }
+      DropIncompleteCommits(ledger, &point_);
       taken_ms = ChoosePositions(point_, {});
       if (positions_ms || !taken_ms) return PlanOf(point_, image_);
     }
@@ -110,6 +114,7 @@ class PlanOfTails : public ::testing::Test {
   ClusterMetadata image_;
   std::map<std::pair<int64_t, int32_t>, TailDirectory, std::greater<>> tails_;
   CommitLedger ledger_;
+  std::map<int64_t, CommitsMessage, std::greater<>> commits_of_tails_;
   RestorePoint point_{.query = {}};
 };
 
@@ -232,6 +237,26 @@ TEST_F(PlanOfTails, ItIsCompleteOnlyUntilTheFirstCommitThatItAborts) {
   ledger_.Add(commits, {});
   EXPECT_EQ(Plan().complete_ms(), kNowMs - 4'000);
   EXPECT_EQ(point_.complete_ms, kNowMs);  // saved plans are checked against this date
+}
+
+TEST_F(PlanOfTails, ACommitFromAFastClockIsDatedByTheLastTailOfItsCoordinatorThatLacksIt) {
+  for (const int64_t ago_ms : {0, 5'000, 10'000, 15'000, 20'000}) {
+    AddTailOfOrders(kNowMs - ago_ms).add_decisions()->set_group(9);
+  }
+  AddTail(kNowMs, {kLagging});
+  CommitsMessage commits;
+  commits.add_logs()->set_group(9);
+  CommitsMessage::Commit* decision = commits.mutable_logs(0)->add_commits();
+  WriteStamp({9, 1, 1}, decision->mutable_stamp());
+  decision->add_participants(kOrders.value());
+  decision->set_date_ms(kNowMs + 3'600'000);
+  commits_of_tails_ = {{kNowMs, commits}, {kNowMs - 5'000, commits}};  // a new leader repeats it
+  EXPECT_EQ(Plan().complete_ms(), kNowMs - 10'000);
+  EXPECT_EQ(BillingOffset(), kNowMs - 15'000);
+
+  decision->set_date_ms(kNowMs + 500);  // the nodes' clocks may differ by so much
+  commits_of_tails_ = {{kNowMs, commits}};
+  EXPECT_EQ(Plan().complete_ms(), kNowMs);
 }
 
 TEST_F(PlanOfTails, AnOpenTransactionMayHaveCommittedSinceTheLastTailOfAnyCoordinator) {

@@ -133,7 +133,7 @@ PointWatch::Point PointWatch::AddTails(const Objects& objects, Point point) cons
     const backup::CommitsMessage commits = backup::DecodeCommits(block, place).value();
     CHECK_MSG(HasNotedDates(commits, NameOf(place.key).date_ms),
               "a commit of offsets lacks its tail's date");
-    ledger.Add(commits, point.transactions.watermark);
+    backup::AddCommitsOfTail(commits, place.tail_ms, point, &ledger);
   }
   backup::DropIncompleteCommits(ledger, &point);
   return point;
