@@ -300,8 +300,9 @@ Status Recoverer::AwaitLeaders(v1::GroupFate fate, Content last) {
     for (const v1::PlannedGroup& group : plan_.groups()) {
       if (group.fate() != fate || ContentOf(group) > last) continue;
       if (led.contains(group.group_id())) continue;
-      return Error{ErrorCode::kUnavailable,
-                   NameOf(group) + " has no leader yet: give the same plan again"};
+      return Error{ErrorCode::kUnavailable, NameOf(group) +
+                                                " has no leader yet: give the same plan again, or "
+                                                "make a new one if more nodes have been lost"};
     }
     return {};
   });
