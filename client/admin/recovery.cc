@@ -1,5 +1,7 @@
 #include "client/admin/recovery.h"
 
+#include <grpc/support/time.h>
+
 #include "client/core.h"
 
 namespace jangada::client {
@@ -10,6 +12,11 @@ Result<v1::SurveyResponse> RecoveryCalls::Survey(const std::string& address, int
   TRY_ASSIGN(auto response,
              channels_.Call<v1::SurveyResponse>({address, timeout_ms}, v1::SurveyRequest()));
   return response;
+}
+
+bool RecoveryCalls::AwaitConnection(const std::string& address, int64_t timeout_ms) {
+  return channels_.To(address)->WaitForConnected(
+      gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(timeout_ms, GPR_TIMESPAN)));
 }
 
 Status RecoveryCalls::ContinueAlone(const std::string& address,

@@ -18,6 +18,8 @@ class RecoveryCalls {
 
   /// Neither kUnavailable nor kTimeout says whether a process listens there.
   Result<v1::SurveyResponse> Survey(const std::string& address, int64_t timeout_ms);
+  /// Whether gRPC has a connection to the node within that time.
+  bool AwaitConnection(const std::string& address, int64_t timeout_ms);
   Status ContinueAlone(const std::string& address, const v1::ContinueAloneRequest& request,
                        int64_t timeout_ms);
   /// Answers how many it aborted.

@@ -1,10 +1,8 @@
 #include "client/cli/recover/recover_survey.h"
 
-#include <chrono>
 #include <cstdint>
 #include <future>
 #include <map>
-#include <thread>
 #include <utility>
 
 #include "client/cli/output/output.h"
@@ -17,30 +15,33 @@ constexpr int64_t kSurveyMs = 4'000;
 constexpr int64_t kConnectMs = 1'000;
 /// For an address that has had its full time once. A recovery surveys the nodes at each step.
 constexpr int64_t kConnectAgainMs = 200;
-constexpr std::chrono::milliseconds kAskAgainAfter{100};
+
+bool IsFinal(const Result<v1::SurveyResponse>& survey) {
+  return survey.ok() || survey.error().code == ErrorCode::kPermissionDenied;
+}
 
 }  // namespace
 
 Result<v1::SurveyResponse> Surveyor::Ask(const std::string& address) const {
   const Error vacant{ErrorCode::kUnavailable, "nothing accepts connections at " + address};
   if (vacant_.contains(address) && !TakesConnections(address, kConnectAgainMs)) return vacant;
-  const int64_t give_up_us = NowUs() + kSurveyMs * 1000;
-  for (;;) {
-    Result<v1::SurveyResponse> survey = calls_.Survey(address, kSurveyMs);
-    if (survey.ok() || survey.error().code == ErrorCode::kPermissionDenied) return survey;
-    // gRPC can't tell a node that hangs from one that is gone: the first still has its port.
-    const ErrorCode code = survey.error().code;
-    const bool is_unanswered = code == ErrorCode::kUnavailable || code == ErrorCode::kTimeout;
-    if (is_unanswered && !TakesConnections(address, kConnectMs)) return vacant;
-    if (!is_unanswered || NowUs() >= give_up_us) {
-      return Error{ErrorCode::kFailedPrecondition,
-                   "the process that listens at " + address + " does not report what it holds (" +
-                       survey.error().message +
-                       "): a node that hangs is not lost; repair it or stop it, then try again"};
-    }
-    // A node may have just started here: gRPC fails each call until it has connected again.
-    std::this_thread::sleep_for(kAskAgainAfter);
+  const int64_t began_us = NowUs();
+  Result<v1::SurveyResponse> survey = calls_.Survey(address, kSurveyMs);
+  if (IsFinal(survey)) return survey;
+  // gRPC can't tell a node that hangs from one that is gone: the first still has its port.
+  const ErrorCode code = survey.error().code;
+  const bool is_unanswered = code == ErrorCode::kUnavailable || code == ErrorCode::kTimeout;
+  if (is_unanswered && !TakesConnections(address, kConnectMs)) return vacant;
+  // A node may have just started here: gRPC fails each call until it has connected again.
+  const int64_t left_ms = kSurveyMs - ((NowUs() - began_us) / 1000);
+  if (is_unanswered && left_ms > 0 && calls_.AwaitConnection(address, left_ms)) {
+    survey = calls_.Survey(address, kSurveyMs);
+    if (IsFinal(survey)) return survey;
   }
+  return Error{ErrorCode::kFailedPrecondition,
+               "the process that listens at " + address + " does not report what it holds (" +
+                   survey.error().message +
+                   "): a node that hangs is not lost; repair it or stop it, then try again"};
 }
 
 Result<std::vector<v1::SurveyResponse>> Surveyor::Survey(
