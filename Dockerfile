@@ -1,7 +1,7 @@
 # Builds the image of `scripts/package.sh image` where there is a container engine and no Debian:
 # docs/operate/install.md.
 #
-#   docker build --tag localhost/jangada:0.6.0 .
+#   docker build --tag localhost/jangada:0.7.0 .
 #
 # --build-arg DEBIAN=13 builds on that release; --build-arg JOBS=N sets the number of compilers.
 ARG DEBIAN=12
@@ -34,4 +34,4 @@ STOPSIGNAL SIGTERM
 ENV PATH=/usr/bin
 EXPOSE 6092/tcp 7092/tcp 8092/tcp 9092/tcp
 VOLUME /var/lib/jangada
-LABEL org.opencontainers.image.title=Jangada org.opencontainers.image.version=0.6.0
+LABEL org.opencontainers.image.title=Jangada org.opencontainers.image.version=0.7.0

@@ -26,7 +26,7 @@ x-options: &options
   RECREATE_WHEN_CHANGED: ${JANGADA_CONSOLE_PASSWORD:-} ${JANGADA_BUCKET_ACCESS_KEY_ID:-}
 
 x-node: &node
-  image: ${JANGADA_IMAGE:-localhost/jangada:0.6.0}
+  image: ${JANGADA_IMAGE:-localhost/jangada:0.7.0}
   restart: unless-stopped
   stop_grace_period: 60s
   cap_drop: [ALL]

@@ -7,12 +7,14 @@ computes.
          accepted, dead, delayed and waiting records, and a topic whose records only the bucket holds.
 a23fb6e  Feature level 15, tails with stamps. Also a mirror with a group's copied offset, and a promoted topic.
 2736f31  Feature level 16. Also a mirror that keeps records which its source has lost.
+bd2a845  Feature level 17. Also a mirror whose source has diverged.
 
 These tests do not depend on the date. No topic has a retention by age, and the nodes run with AGELESS. The queue's
 delayed record comes due one day, so only the sum of its unfinished records is compared. Sweeps delete more of the
 bucket as it ages, so the tests compare once more after an erasure, which deletes all that any sweep could.
 """
 
+import json
 import lzma
 import pathlib
 import subprocess
@@ -158,3 +160,15 @@ class Level16DataTest(Level15DataTest):
         self.is_restored = True
         self.expected = [line for line in self.expected if not line.startswith("the mirror remembers")]
         return super().check_restore()
+
+
+class Level17DataTest(Level16DataTest):
+    data = DATA / "bd2a845"
+    level = 17
+
+    def fingerprint(self) -> list[str]:
+        lines = [*super().fingerprint(), f"forked {digest(self.cluster.do('consume', 'forked').encode())}"]
+        if self.is_restored:
+            return lines
+        has_diverged = "diverged" in json.dumps(self.cluster.json("mirror", "status"))
+        return [*lines, f"the mirror remembers that its source has diverged: {'yes' if has_diverged else 'no'}"]

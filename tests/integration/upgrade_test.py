@@ -13,6 +13,7 @@ released node and a new one replicate over TLS. Transactions are refused until a
 2c728e0  See released_bucket_test.py.
 a23fb6e  See released_bucket_test.py.
 2736f31  See released_bucket_test.py.
+bd2a845  See released_bucket_test.py.
 
 These tests do not depend on the date. No topic of the folders has a retention by age, and the nodes run with AGELESS. The
 topics in the trash expire whatever the settings, so no test looks at them.

@@ -17,7 +17,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("JANGADA_BUILD", ROOT / "build" / "release"))
 CPP_FOLDERS = ["include", "base", "raft", "storage", "server", "client", "tests", "docs"]
-RELEASE = "2736f31"
+RELEASE = "bd2a845"
 OLDER_LIST = "tests/lint/older_cpp_files.txt"
 CONFIG = ".clang-tidy"
 OLDER = [line for line in (ROOT / OLDER_LIST).read_text().splitlines() if not line.startswith("#")]
