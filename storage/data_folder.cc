@@ -216,7 +216,16 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
                      ", and this is node " + std::to_string(node.value()) +
                      "; correct node.id or data_dir"};
   }
+  DropSpentNewClusterFile();
   return {};
+}
+
+bool DataFolder::IsToldToFound() const {
+  return access((path_ + "/" + kNewClusterFile).c_str(), F_OK) == 0;
+}
+
+void DataFolder::DropSpentNewClusterFile() const {
+  if (meta_.HasHistory()) unlink((path_ + "/" + kNewClusterFile).c_str());
 }
 
 Result<DataFolderMeta> DataFolder::LoadMeta() const {
@@ -258,6 +267,7 @@ Status DataFolder::Save(DataFolderMeta meta) {
   ReplaceCopy(sealed);
   TRY(Replace(kMetaFile, sealed));
   meta_ = std::move(meta);
+  DropSpentNewClusterFile();
   return {};
 }
 

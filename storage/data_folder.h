@@ -65,6 +65,11 @@ class DataFolder {
   /// The log store's folder.
   std::string log_path() const { return path_ + "/log"; }
 
+  /// `jangada node listen` creates this file, so that a node without history founds a cluster. It
+  /// is removed once the node has one, so it counts for one founding, and is lost with the disk.
+  static constexpr char kNewClusterFile[] = "new-cluster";
+  bool IsToldToFound() const;
+
   /// Replaces what `meta` says, in one step, synced before it returns.
   Status Save(DataFolderMeta meta);
   /// Brings `meta.copy` up to date, from which Open mends a damaged `meta`. Older programs do not
@@ -93,6 +98,7 @@ class DataFolder {
 
   Status LoadOrMake(NodeId node, const Uuid& new_disk_id);
   Result<DataFolderMeta> LoadMeta() const;
+  void DropSpentNewClusterFile() const;
   /// Empty where the file is missing or damaged.
   std::string LoadSealed(const std::string& file) const;
   Status Replace(const std::string& file, const std::string& sealed) const;

@@ -119,6 +119,9 @@ struct TopicInfo {
   /// Its policy includes `compact`, and somebody chose that while the cluster knew compaction.
   bool compacts = false;
   MirrorState mirror = {};
+  /// Nobody chose its replication factor, which is below three for want of nodes. It is raised once
+  /// there are three (server/controller/default_replicas.h).
+  bool awaits_third_node = false;
   friend bool operator==(const TopicInfo&, const TopicInfo&) = default;
 };
 

@@ -41,6 +41,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 15: mirrors
     {.peer_protocol = 1, .store_format = 5},  // 16: a mirror keeps what its source has lost
     {.peer_protocol = 1, .store_format = 5},  // 17: a mirror remembers that it has diverged
+    {.peer_protocol = 1, .store_format = 5},  // 18: topics grow to three replicas
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -121,6 +122,8 @@ inline constexpr uint32_t kBadLinkFeatureLevel = 16;
 inline constexpr uint32_t kHeartbeatLanesFeatureLevel = 16;
 /// A mirror's commands and checkpoints say where its source has diverged.
 inline constexpr uint32_t kDivergenceFeatureLevel = 17;
+/// The metadata records which topics get three replicas once there are three nodes.
+inline constexpr uint32_t kGrowingReplicasFeatureLevel = 18;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -174,6 +177,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Command.set_mirror", .level = 15},
     {.field = "jangada.v1.controller.CreateTopic.mirror", .level = 15},
     {.field = "jangada.v1.controller.Topic.mirror", .level = 15},
+    {.field = "jangada.v1.controller.CreateTopic.awaits_third_node", .level = 18},
+    {.field = "jangada.v1.controller.Topic.awaits_third_node", .level = 18},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

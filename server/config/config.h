@@ -32,6 +32,7 @@ struct Config {
     /// After LoadConfig never empty: by default this node alone.
     std::vector<SeedNode> seed_nodes;
     bool join = false;
+    bool founded = false;
     bool admit_new_nodes = false;
     bool replace_lost_disks = false;
     bool allow_second_cluster = false;

@@ -38,6 +38,10 @@ std::vector<Option> NodeRows() {
       {"cluster.join", "true or false",
        "This node is not a seed node: it was, or will be, admitted by `jangada node add`.",
        FIELD(cluster.join)},
+      {"cluster.founded", "true or false",
+       "This node's cluster exists, so with an empty data_dir the node waits for it and founds no "
+       "other. `jangada node listen` sets it, and founds one all the same with --new-cluster.",
+       FIELD(cluster.founded)},
       {"cluster.admit_new_nodes", "true or false",
        "A node with a new id and an empty data_dir joins without `jangada node add`. The same on "
        "all nodes.",

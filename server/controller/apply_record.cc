@@ -5,6 +5,7 @@
 
 #include "server/cluster/topic_config.h"
 #include "server/controller/backup_changes.h"
+#include "server/controller/default_replicas.h"
 #include "server/controller/lost_disk.h"
 #include "server/controller/nodes.h"
 #include "server/controller/queue_changes.h"
@@ -87,6 +88,7 @@ Result<int64_t> Apply(const record::RegisterNode& command, ClusterMetadata* meta
   const NodeInfo before = std::exchange(it->second, node);
   it->second.removing = before.removing;
   it->second.first_group = is_new ? GroupId(metadata->next_group) : before.first_group;
+  if (is_new) GrowReplicas(metadata);
   return 0;
 }
 
@@ -219,6 +221,8 @@ Result<int64_t> Apply(const record::CreateTopic& command, ClusterMetadata* metad
   topic->configs = command.configs;
   topic->mirror = command.mirror;
   topic->compacts = WouldCompact(*topic, *metadata);
+  topic->awaits_third_node = command.awaits_third_node;
+  GrowReplicas(*metadata, topic.get());  // the node may have come since the record was planned
   AppendPartitions(command.assignment, topic.get(), metadata);
   metadata->PutTopic(std::move(topic));
   return 0;
@@ -369,6 +373,7 @@ void KeepFactor(int32_t wanted, PartitionInfo* partition, TopicInfo* topic) {
       [&](const PartitionInfo& other) { return ReplicationFactorOf(*topic, other) == wanted; });
   if (!all) return;
   topic->replication_factor = wanted;
+  topic->awaits_third_node = false;
   for (PartitionInfo& other : topic->partitions) other.replication_factor = 0;
 }
 
@@ -397,6 +402,7 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* me
     if (change.sets_factor || (change.by_hand && now != before)) {
       KeepFactor(static_cast<int32_t>(now), &partition, topic.get());
     }
+    if (change.sets_factor) topic->awaits_third_node = false;
     ++changed;
   }
   if (changed == 0 && refused) return *refused;
@@ -473,6 +479,10 @@ Result<int64_t> Apply(const record::ChangeBackup& command, ClusterMetadata* meta
 Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* metadata) {
   if (metadata->headers_true_from_ms == 0 && command.date_ms > 0) {
     metadata->headers_true_from_ms = NeverHeldATopic(*metadata) ? 1 : command.date_ms;
+  }
+  if (metadata->feature_level < kGrowingReplicasFeatureLevel &&
+      command.level >= kGrowingReplicasFeatureLevel) {
+    GrowInternalTopics(metadata);
   }
   metadata->feature_level = std::max(metadata->feature_level, command.level);
   return metadata->feature_level;

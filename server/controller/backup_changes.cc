@@ -10,6 +10,7 @@
 #include "server/cluster/queue_set.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/cluster_changes.h"
+#include "server/controller/default_replicas.h"
 #include "server/controller/records.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
@@ -76,6 +77,7 @@ void RestoreTopics(const ClusterMetadata& image, uint64_t group_shift, ClusterMe
     }
     metadata->PutTopic(std::move(restored));
   }
+  GrowReplicas(metadata);  // a node may have come since the record was planned
   metadata->next_group = image.next_group + group_shift;
   metadata->headers_true_from_ms =
       std::max(metadata->headers_true_from_ms, image.headers_true_from_ms);
@@ -196,7 +198,9 @@ bool IsSameRestore(const ClusterMetadata& metadata, const BackupState& wanted) {
 }
 
 int32_t RestoredReplicasOf(const ClusterMetadata& metadata, const TopicInfo& topic) {
-  if (topic.kind != TopicKind::kRecords) return DefaultReplicasOf(metadata);
+  if (topic.kind != TopicKind::kRecords || topic.awaits_third_node) {
+    return DefaultReplicasOf(metadata);
+  }
   return std::clamp(CountStayingNodes(metadata), 1, std::max(topic.replication_factor, 1));
 }
 
@@ -215,6 +219,10 @@ Result<BackupChange> PlanBackupChange(const ClusterMetadata& metadata,
   for (const auto& topic : image.StoredTopics()) {
     const std::shared_ptr<TopicInfo> restored = Unplaced(*topic);
     restored->replication_factor = RestoredReplicasOf(metadata, *topic);
+    const bool wants_three = topic->kind != TopicKind::kRecords || topic->awaits_third_node ||
+                             topic->replication_factor >= kUsualReplicas;
+    restored->awaits_third_node =
+        wants_three && AwaitsThirdNode(metadata, restored->replication_factor);
     TRY_ASSIGN(Assignment assignment,
                PlaceOnCandidates(placed, candidates, static_cast<int32_t>(topic->partitions.size()),
                                  restored->replication_factor));
@@ -226,6 +234,7 @@ Result<BackupChange> PlanBackupChange(const ClusterMetadata& metadata,
     placed.PutTopic(restored);
     image.PutTopic(restored);
   }
+  image.feature_level = std::max(image.feature_level, metadata.feature_level);
   change.image = record::EncodeMetadata(image).ToString();
   return change;
 }

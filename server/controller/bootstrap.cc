@@ -157,6 +157,16 @@ BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswe
             : "no node in cluster.seed_nodes that answers belongs to a cluster yet, and this node "
               "is not in that list"};
   }
+  if (!policy_.founds_cluster) {
+    return BootstrapWait{
+        "data_dir is empty, but cluster.founded says that this node has a cluster. If its disk is "
+        "not mounted, mount it and restart the node. If the disk is lost, run `jangada node "
+        "remove " +
+        std::to_string(self_.node.value()) + "` and `jangada node add " +
+        std::to_string(self_.node.value()) +
+        "` at another node. If the whole cluster is lost, run `jangada node listen HOST "
+        "--new-cluster` here"};
+  }
   std::vector<SeedDisk> disks;
   for (const SeedNode& seed_node : seed_nodes_) {
     if (seed_node.node == self_.node) {

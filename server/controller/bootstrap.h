@@ -95,10 +95,12 @@ inline constexpr const char* kBootstrapProbe = "founding.probe";
 inline constexpr const char* kAdmissionRequest = "admission.request";
 inline constexpr int64_t kAdmissionTimeoutUs = 5'000'000;
 
-/// What happens without an operator: cluster.admit_new_nodes and cluster.replace_lost_disks.
+/// What happens without an operator: cluster.admit_new_nodes, cluster.replace_lost_disks and
+/// cluster.founded.
 struct AdmissionPolicy {
   bool admits_new_nodes = false;
   bool replaces_lost_disks = false;
+  bool founds_cluster = true;
 };
 
 /// Bootstrap nothing yet; the sentence says for whom or what the node waits.

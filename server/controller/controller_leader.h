@@ -52,6 +52,7 @@ class ControllerLeader {
 
   // topic_requests.cc
   Status CheckRoomFor(size_t partitions) const;
+  Status SetDefaultFactor(record::CreateTopic* topic) const;
   Result<record::Body> Plan(const request::CreateTopic& request) const;
   Result<record::Body> Plan(const request::CreateGroupsTopic& request) const;
   Result<record::Body> Plan(const request::CreateTransactionsTopic& request) const;

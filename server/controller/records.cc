@@ -160,6 +160,7 @@ void Write(const CreateTopic& body, pb::Command* out) {
   ToProto(body.configs, to->mutable_configs());
   to->set_kind(static_cast<uint32_t>(body.kind));
   if (body.mirror.generation > 0) WriteMirror(body.mirror, to->mutable_mirror());
+  to->set_awaits_third_node(body.awaits_third_node);
 }
 
 Body Read(const pb::CreateTopic& in, bool* good) {
@@ -173,6 +174,7 @@ Body Read(const pb::CreateTopic& in, bool* good) {
   }
   body.configs = FromProtoMap(in.configs());
   body.mirror = ReadMirror(in.mirror(), good);
+  body.awaits_third_node = in.awaits_third_node();
   return body;
 }
 
@@ -354,6 +356,7 @@ void ToProto(const TopicInfo& topic, pb::Topic* out) {
   out->set_kind(static_cast<uint32_t>(topic.kind));
   out->set_compacts(topic.compacts);
   if (topic.mirror.generation > 0) WriteMirror(topic.mirror, out->mutable_mirror());
+  out->set_awaits_third_node(topic.awaits_third_node);
 }
 
 TopicInfo FromProto(const pb::Topic& in, bool* good) {
@@ -377,6 +380,7 @@ TopicInfo FromProto(const pb::Topic& in, bool* good) {
   topic.configs = FromProtoMap(in.configs());
   topic.compacts = in.compacts();
   topic.mirror = ReadMirror(in.mirror(), good);
+  topic.awaits_third_node = in.awaits_third_node();
   return topic;
 }
 

@@ -87,6 +87,7 @@ struct CreateTopic {
   std::vector<std::vector<NodeId>> assignment;  // a list of replicas per partition
   std::map<std::string, std::string> configs;
   MirrorState mirror = {};
+  bool awaits_third_node = false;  // see TopicInfo
   friend bool operator==(const CreateTopic&, const CreateTopic&) = default;
 };
 

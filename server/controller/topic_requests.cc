@@ -9,6 +9,7 @@
 #include "server/cluster/topic_config.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/controller_leader.h"
+#include "server/controller/default_replicas.h"
 #include "server/controller/nodes.h"
 #include "server/controller/placement.h"
 #include "server/controller/queue_changes.h"
@@ -117,6 +118,14 @@ Status ControllerLeader::CheckRoomFor(size_t partitions) const {
                  ": delete topics, or give new ones fewer partitions");
 }
 
+Status ControllerLeader::SetDefaultFactor(record::CreateTopic* topic) const {
+  topic->replication_factor = WantedReplicasOf(metadata());
+  topic->awaits_third_node = AwaitsThirdNode(metadata(), topic->replication_factor);
+  // The first topic of a new cluster waits for the level that can record this.
+  if (topic->replication_factor >= kUsualReplicas) return {};
+  return CheckNotFinalizing(kGrowingReplicasFeatureLevel);
+}
+
 Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request) const {
   TRY(CheckTopicName(request.name));
   if (WasMadeBefore(metadata(), request.name, request.id))
@@ -127,23 +136,22 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
                      "' already exists; choose another name, or use the one that is there"};
   }
   TRY(CheckNotInternal(request.name));
-  int32_t replication_factor = request.replication_factor;
-  int32_t placed_replicas = replication_factor;
+  record::CreateTopic body;
+  body.replication_factor = request.replication_factor;
+  int32_t placed_replicas = request.replication_factor;
   if (!request.assignment.empty()) {
-    replication_factor = static_cast<int32_t>(request.assignment.front().size());
-  } else if (replication_factor == kDefaultReplicas) {
-    replication_factor = WantedReplicasOf(metadata());
+    body.replication_factor = static_cast<int32_t>(request.assignment.front().size());
+  } else if (request.replication_factor == kDefaultReplicas) {
+    TRY(SetDefaultFactor(&body));
     placed_replicas = DefaultReplicasOf(metadata());
   }
-  const Status valid = context_.host.ValidateTopicConfigs(request.configs, replication_factor);
+  const Status valid = context_.host.ValidateTopicConfigs(request.configs, body.replication_factor);
   // A new cluster may be raising its feature level just now, and then takes the settings.
   if (!valid.ok()) TRY(CheckNotFinalizing(kNewestFeatureLevel));
   TRY(valid);
   TRY(CheckSettingsAgree({}, {request.configs.begin(), request.configs.end()}));
-  record::CreateTopic body;
   body.name = request.name;
   body.id = request.id;
-  body.replication_factor = replication_factor;
   body.configs = request.configs;
   if (request.assignment.empty()) {
     if (request.partitions > static_cast<int32_t>(kMaxPartitionsPerTopic)) {
@@ -186,7 +194,7 @@ Result<record::Body> ControllerLeader::PlanInternalTopic(const char* name, Topic
   body.name = name;
   body.id = id;
   body.kind = kind;
-  body.replication_factor = WantedReplicasOf(metadata());
+  TRY(SetDefaultFactor(&body));
   TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), partitions,
                                               DefaultReplicasOf(metadata())));
   SpreadLeadersOverShards(context_.host.ShardCount(), &body.assignment);

@@ -1,8 +1,11 @@
 // The causes that no machine's trouble explains: elections, replicas that lag or are missing,
 // changes under way, and what an operator should know of a healthy cluster.
 #include <algorithm>
+#include <ranges>
+#include <set>
 
 #include "server/diagnosis/cause_list.h"
+#include "server/diagnosis/partition_classes.h"
 #include "server/diagnosis/run_ends.h"
 
 namespace jangada::diagnosis {
@@ -265,29 +268,37 @@ void FindUpgrade(const Assessment& all, CauseList& causes) {
                       "to end it, with no way back: jangada cluster finalize-upgrade"});
 }
 
-void FindSingleCopies(const Assessment& all, CauseList& causes) {
-  const Selection single = Select(
-      all, [](const PartitionFacts& facts) { return facts.partitions->replication_factor() == 1; });
-  if (single.count == 0 || all.nodes.size() < 3) return;
-  causes.Add({.kind = "single_replica",
-              .severity = v1::Cause::NOTICE,
-              .what = Counted(single.count, "{partition has|partitions have} only one replica"),
-              .impact = "one lost disk loses records",
-              .partitions = single.count,
-              .next = "add replicas: jangada topic alter " + single.topic + " --replicas 3"});
+/// Adds `finding` about the partitions that are to have only `replicas`, and names their topics.
+void AddFewReplicas(const Assessment& all, int32_t replicas, Finding finding, CauseList& causes) {
+  std::set<std::string> topics;
+  for (const PartitionFacts& facts : all.partitions) {
+    if (facts.partitions->replication_factor() != replicas) continue;
+    finding.partitions += facts.partitions->count();
+    topics.insert(facts.partitions->topic());
+  }
+  if (topics.empty() || all.nodes.size() < 3) return;
+  finding.severity = v1::Cause::NOTICE;
+  finding.what = Counted(finding.partitions, "{partition has|partitions have} " + finding.what);
+  finding.next = "add replicas: jangada topic alter ";
+  for (const std::string& topic : topics | std::views::take(PartitionClasses::kNamedTopics)) {
+    finding.next += topic + " ";
+  }
+  finding.next += "--replicas 3";
+  if (topics.size() > PartitionClasses::kNamedTopics) finding.next += ", then ask again for more";
+  causes.Add(finding);
 }
 
-/// A topic gets two by default if it is created while one node of three is removed.
-void FindPairs(const Assessment& all, CauseList& causes) {
-  const Selection pairs = Select(
-      all, [](const PartitionFacts& facts) { return facts.partitions->replication_factor() == 2; });
-  if (pairs.count == 0 || all.nodes.size() < 3) return;
-  causes.Add({.kind = "two_replicas",
-              .severity = v1::Cause::NOTICE,
-              .what = Counted(pairs.count, "{partition has|partitions have} only two replicas"),
-              .impact = "a majority needs both, so one node that is down stops writes",
-              .partitions = pairs.count,
-              .next = "add replicas: jangada topic alter " + pairs.topic + " --replicas 3"});
+void FindFewReplicas(const Assessment& all, CauseList& causes) {
+  AddFewReplicas(all, 1,
+                 {.kind = "single_replica",
+                  .what = "only one replica",
+                  .impact = "one lost disk loses records"},
+                 causes);
+  AddFewReplicas(all, 2,
+                 {.kind = "two_replicas",
+                  .what = "only two replicas",
+                  .impact = "a majority needs both, so one node that is down stops writes"},
+                 causes);
 }
 
 }  // namespace
@@ -302,8 +313,7 @@ void FindClusterCauses(const Assessment& all, CauseList& causes) {
   FindUpgrade(all, causes);
   FindIdleNodes(all, causes);
   FindControllerInOneRack(all, causes);
-  FindSingleCopies(all, causes);
-  FindPairs(all, causes);
+  FindFewReplicas(all, causes);
 }
 
 }  // namespace jangada::diagnosis

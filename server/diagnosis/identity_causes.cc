@@ -19,16 +19,17 @@ void FindSecondClusters(const Assessment& all, CauseList& causes) {
                         node.member->grpc_address() + " for cluster " + Shown(theirs),
                 .impact = "clients that reach it are refused, or read and write in that cluster",
                 .next = "stop it before you remove it, and keep its data if it has taken records "
-                        "(docs/operate/incidents.md)"});
+                        "(docs/internals/rare-cases.md)"});
   }
 }
 
 void FindOnlySeedNodes(const Assessment& all, CauseList& causes) {
-  Finding finding{.kind = "only_seed_node",
-                  .severity = v1::Cause::NOTICE,
-                  .what = "{nodes} {has|have} no other node in cluster.seed_nodes",
-                  .impact = "after a lost disk {it|they} may found a second cluster",
-                  .next = "list all nodes there, and restart {it|them}"};
+  Finding finding{
+      .kind = "only_seed_node",
+      .severity = v1::Cause::NOTICE,
+      .what = "{nodes} {has|have} no other node in cluster.seed_nodes",
+      .impact = "after a lost disk {it|they} may found a second cluster",
+      .next = "add cluster.founded: true to {its|their} configuration, and restart {it|them}"};
   for (const auto& [id, node] : all.nodes) {
     if (node.report != nullptr && node.state == NodeState::kUp &&
         node.report->is_only_seed_node()) {

@@ -22,7 +22,8 @@ class NodeAdmission;
 
 inline AdmissionPolicy AdmissionPolicyOf(const Config& config) {
   return {.admits_new_nodes = config.cluster.admit_new_nodes,
-          .replaces_lost_disks = config.cluster.replace_lost_disks};
+          .replaces_lost_disks = config.cluster.replace_lost_disks,
+          .founds_cluster = !config.cluster.founded};
 }
 
 class ControllerServices {

@@ -255,6 +255,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
     surroundings.shards.push_back(shards[i % shards.size()].get());
   }
   surroundings.claim_note = Note(storage::DataFolder::kClaimFile);
+  surroundings.is_told_to_found = folder->IsToldToFound();
   surroundings.scrub_file = ScrubOfFiles(*folder, *store, generations_thread, *shards.front());
   services->Assemble(surroundings, std::move(loaded));
   local_security = std::make_unique<LocalSecurity>(*security, services->broker());

@@ -110,6 +110,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                       .on_claim = [this](const PeerIdentity& caller) { OnClaim(caller); }});
   AssembleBackup(base.workers);
   AssembleSecondClusterGuard(surroundings.claim_note);
+  is_told_to_found_ = surroundings.is_told_to_found;
 }
 
 void NodeServices::AssembleBackup(Workers* workers) {
@@ -153,13 +154,15 @@ void NodeServices::FindCluster() {
     StartController(known);
     return;
   }
+  AdmissionPolicy policy = AdmissionPolicyOf(config_);
+  policy.founds_cluster |= is_told_to_found_;
   bootstrap_ = std::make_unique<BootstrapDriver>(
       controller_shard(), *network_, identity_, known, config_.cluster.seed_nodes,
       [this](const SeedNode& member) {
         peers_.OnHeard(member.node, member.peer);
         network_->SetPeers(peers_.Addresses());
       },
-      AdmissionPolicyOf(config_));
+      policy);
   // The peer port is open already, and a node that has connected by now does not call again.
   for (const auto& [node, addresses] : peers_.Addresses()) {
     if (node != known.node) bootstrap_->OnCaller(node);

@@ -75,6 +75,7 @@ class NodeServices final : public ReplicasObserver,
     storage::ObjectStore* objects = nullptr;        // null: the node has no bucket
     const bucket::Tuning* bucket_tuning = nullptr;  // null: the default
     SavedNote claim_note = {};                      // see SecondClusterGuard
+    bool is_told_to_found = false;                  // in spite of cluster.founded
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
@@ -189,6 +190,7 @@ class NodeServices final : public ReplicasObserver,
   storage::LogStore* store_ = nullptr;
   PeerNetwork* network_ = nullptr;
   int64_t preferred_live_us_ = 0;
+  bool is_told_to_found_ = false;
   std::function<void()> on_status_round_;
   std::function<void()> on_current_;
   std::function<void(const ClusterMetadata&)> on_current_metadata_;

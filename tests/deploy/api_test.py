@@ -64,11 +64,11 @@ class ApiTest(ControlPlaneCase):
             self.assertEqual(len(self.get("networkpolicies")), 1)
             run("helm", "uninstall", "jangada", self.namespace)
 
-    def test_growing_from_one_node_tells_how_to_get_three_replicas(self) -> None:
+    def test_the_notes_warn_of_fewer_than_three_nodes(self) -> None:
         self.use_namespace("growing")
-        advice = "kubectl -n growing exec jangada-0 -- jangada topic alter --all --replicas 3"
+        advice = "Fewer than three nodes survive no failure"
         self.assertEqual([advice in self.install({**OPEN, "replicas": count}) for count in (1, 3, 5)],
-                         [True, True, False])
+                         [True, False, False])
 
 
 if __name__ == "__main__":

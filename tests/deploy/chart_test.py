@@ -116,7 +116,6 @@ class ChartTest(unittest.TestCase):
         self.clients.jangada("produce", "events", "--create", *(f"--value={record}" for record in RECORDS))
         self.pods.apply({**OPEN, "replicas": 3})
         self.pods.await_ready()
-        self.pods.running[0].exec("jangada", "topic", "alter", "--all", "--replicas", "3")
         self.clients.jangada("wait", "--caught-up")
         self.pods.delete(0, gracefully=False)
         self.assertEqual(self.clients.read("events"), RECORDS)

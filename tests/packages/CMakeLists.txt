@@ -1,5 +1,6 @@
 # What is quick to check of the packages, without root. scripts/package.sh --test installs them (acceptance.py).
 jangada_python_test(join_test LABELS packages extended)
+jangada_python_test(growth_test LABELS packages extended)
 jangada_python_test(service_manager_test LABELS packages extended)
 if(NOT JANGADA_SANITIZED)
   jangada_python_test(authorities_test LABELS packages extended)

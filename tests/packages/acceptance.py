@@ -70,7 +70,7 @@ class DebianTest(unittest.TestCase):
         self.assertIn("node 2 of", second.sh("jangada node join 10.0.0.1 --set-aside --allow-anonymous"))
         self.assertIn("node 3 of a cluster of 3", third.sh(join))
         self.assertEqual(third.unit("UnitFileState"), "enabled")
-        third.sh(shown("docs/operate/install.md", "--replicas 3"))
+        third.sh(shown("docs/operate/install.md", "--caught-up"))
         second.sh(shown("docs/operate/install.md", "before-join-1"))
         first.sh("systemctl stop jangada")
         self.assertEqual(third.sh("sudo -u nobody jangada consume events"), "ours\nmine\n")

@@ -35,7 +35,7 @@ class Machine:
         return [int(line.split()[0]) for line in self.jangada("cluster", "nodes").splitlines()[1:]]
 
 
-class JoinTest(unittest.TestCase):
+class MachinesCase(unittest.TestCase):
     def machines(self, count: int, started: int) -> list[Machine]:
         offset = free_offset(count)
         machines = [Machine(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())), offset + number)
@@ -57,6 +57,8 @@ class JoinTest(unittest.TestCase):
         self.assertIn(sentence, done.stderr)
         self.assertEqual((done.returncode, state()), (code, before), done.stderr)
 
+
+class JoinTest(MachinesCase):
     def test_machines_that_join_at_the_same_time_make_one_cluster(self) -> None:
         first, *others = self.machines(3, started=2)
         first.jangada("produce", "events", "--create", "--value", "before")

@@ -170,6 +170,7 @@ class Join {
     }
     changes["node.id"] = std::to_string(id);
     changes["cluster.join"] = "true";
+    changes["cluster.founded"] = "";
     changes["cluster.seed_nodes"] = SeedNodesOf(cluster_);
     TRY_ASSIGN(ConfigFile next, options_.node.Reconfigure(config_, changes));
     for (const NodeView& node : cluster_.nodes) {

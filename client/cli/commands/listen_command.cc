@@ -1,6 +1,9 @@
 // jangada node listen: moves this machine's node to an address where other machines reach it.
+// The configuration outlives the disk, so it also records there that the node has a cluster.
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "client/cli/commands/machine_command.h"
 #include "client/cli/machine/local_node.h"
@@ -12,6 +15,12 @@ namespace jangada::client {
 namespace {
 
 constexpr int64_t kListenPollUs = 100'000;
+
+struct ListenOptions {
+  std::string host;
+  bool new_cluster = false;
+  LocalNode node;
+};
 
 /// cluster.seed_nodes with the node's own entry at `host`; empty: the default, the node alone.
 std::string SeedNodesAt(const ConfigFile& config, const std::string& host) {
@@ -46,14 +55,28 @@ Status AwaitNewAddress(const Context& context, const LocalNode& node, const Conf
                    node.WhereToLook()};
 }
 
-Status Listen(const Context& context, const LocalNode& node, const std::string& host) {
+Status Listen(const Context& context, const ListenOptions& options) {
+  const auto& [host, new_cluster, node] = options;
   TRY_ASSIGN(const ConfigFile before, ConfigFile::Read(node.config));
+  if (new_cluster && before.Get("cluster.join") == "true") {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "this node has joined its cluster, and founds none; give --new-cluster on the "
+                 "first machine, then run `jangada node add " +
+                     before.Get("node.id") + "` there"};
+  }
   TRY_ASSIGN(ConfigFile::Options changes, ListenersAt(before, host));
   changes["cluster.seed_nodes"] = SeedNodesAt(before, host);
+  // Several seed nodes found a cluster only if all of them are empty, so they need no such guard.
+  if (changes["cluster.seed_nodes"].empty()) changes["cluster.founded"] = "true";
   TRY_ASSIGN(const ConfigFile config, node.Reconfigure(before, changes));
   TRY(ClientOf(context, config));  // reads the certificate, while nothing is changed yet
+  // A node that gets the option just now may not have founded its cluster yet.
+  const bool may_found =
+      new_cluster || before.Get("cluster.founded") != config.Get("cluster.founded");
+  if (may_found) TRY(StateOfData(config));  // refuses a data_dir that this command cannot find
   TRY(node.Stop());
-  const Status saved = config.Save();
+  Status saved = may_found ? TellToFound(config) : Status();
+  if (saved.ok()) saved = config.Save();
   const Status started = node.Start();  // with the old configuration, if need be
   TRY(saved);
   TRY(SaveMachineProfile(config, {}));
@@ -74,24 +97,31 @@ Status Listen(const Context& context, const LocalNode& node, const std::string& 
 }  // namespace
 
 Command NodeListenRow() {
-  const auto node = std::make_shared<LocalNode>();
-  const auto host = std::make_shared<std::string>();
-  return {.name = "listen",
-          .about = "Let other machines reach this machine's node",
-          .more =
-              "Moves the node's gRPC, Kafka and peer ports to an address of this machine and "
-              "restarts it; its records stay. The configuration must turn on authentication, "
-              "unless you give --allow-anonymous. The HTTP port stays where it is. Needs root.",
-          .arguments = {{.names = "HOST",
-                         .target = host.get(),
-                         .help = "An IP address or a name of this machine",
-                         .required = true}},
-          .options = node->Options(),
-          .examples = {{"On the first machine of a cluster", "jangada node listen 10.0.0.1"}},
-          .json = R"({"node": "integer", "state": "string"})",
-          .also = {"expose", "bind", "advertise", "init"},
-          .local = true,
-          .run = [node, host](const Context& context) { return Listen(context, *node, *host); }};
+  const auto options = std::make_shared<ListenOptions>();
+  std::vector<Option> flags = options->node.Options();
+  flags.push_back({.names = "--new-cluster",
+                   .target = &options->new_cluster,
+                   .help = "If the node is empty, found a new cluster, as for a restore"});
+  return {
+      .name = "listen",
+      .about = "Let other machines reach this machine's node",
+      .more =
+          "Moves the node's gRPC, Kafka and peer ports to an address of this machine and "
+          "restarts it; its records stay. The configuration must turn on authentication, "
+          "unless you give --allow-anonymous. The HTTP port stays where it is. On the "
+          "first node it sets cluster.founded, so that the node founds no second cluster after "
+          "a lost disk. Needs root.",
+      .arguments = {{.names = "HOST",
+                     .target = &options->host,
+                     .help = "An IP address or a name of this machine",
+                     .required = true}},
+      .options = std::move(flags),
+      .examples = {{"On the first machine of a cluster", "jangada node listen 10.0.0.1"},
+                   {"After the loss of all disks", "jangada node listen 10.0.0.1 --new-cluster"}},
+      .json = R"({"node": "integer", "state": "string"})",
+      .also = {"expose", "bind", "advertise", "init"},
+      .local = true,
+      .run = [options](const Context& context) { return Listen(context, *options); }};
 }
 
 }  // namespace jangada::client

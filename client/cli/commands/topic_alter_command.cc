@@ -211,7 +211,7 @@ Command AlterTopicRow() {
                     "retention.bytes"},
                    {"More partitions", "jangada topic alter events --partitions 12"},
                    {"Three copies of each", "jangada topic alter events logs --replicas 3"},
-                   {"After one node has become three", "jangada topic alter --all --replicas 3"}},
+                   {"Three replicas for every topic", "jangada topic alter --all --replicas 3"}},
       .json = R"({"topic": "string", "set": {"*": "string"}, "reset": ["string"],
  "partitions": "integer|null", "replicas": "integer|null"}
 # with several topics, or --all:

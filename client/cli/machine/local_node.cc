@@ -25,6 +25,7 @@ constexpr char kProfileOpening[] =
 /// What a data folder holds beside its lock: docs/internals/storage-format.md. A node refuses to
 /// start on a folder with only one of the two, so a crash between their moves loses nothing.
 constexpr const char* kDataEntries[] = {"log", "meta"};
+constexpr char kNewClusterFile[] = "new-cluster";  // as in storage/data_folder.h
 
 /// The lock that a running node holds on its folder.
 class FolderLock {
@@ -63,6 +64,19 @@ Result<std::vector<std::string>> DataEntriesIn(const path& folder) {
     }
   }
   return found;
+}
+
+/// Creates `folder` and what is missing above it. What root creates belongs to the owner of the
+/// directory above, so that the node's user can write there.
+Status CreateFolder(const path& folder) {
+  struct stat above{};
+  if (stat(folder.c_str(), &above) == 0) return {};
+  TRY(CreateFolder(folder.parent_path()));
+  if (stat(folder.parent_path().c_str(), &above) != 0 || mkdir(folder.c_str(), 0700) != 0 ||
+      (geteuid() == 0 && lchown(folder.c_str(), above.st_uid, above.st_gid) != 0)) {
+    return FileError("create", folder);
+  }
+  return {};
 }
 
 bool HasTls(const ConfigFile& config) {
@@ -190,6 +204,12 @@ Result<DataState> StateOfData(const ConfigFile& config) {
   return FolderLock(folder).is_free() ? DataState::kStopped : DataState::kInUse;
 }
 
+Status TellToFound(const ConfigFile& config) {
+  const path file = path(config.Get("data_dir")) / kNewClusterFile;
+  TRY(CreateFolder(file.parent_path()));
+  return WriteFileLike(config.path(), file, "");
+}
+
 Result<std::string> SetDataAside(const ConfigFile& config) {
   const path folder = config.Get("data_dir");
   const FolderLock lock(folder);
@@ -200,11 +220,7 @@ Result<std::string> SetDataAside(const ConfigFile& config) {
   TRY_ASSIGN(const std::vector<std::string> entries, DataEntriesIn(folder));
   if (entries.empty()) return std::string();
   const path aside = UnusedPath(folder / "before-join-");
-  struct stat owner{};
-  if (stat(folder.c_str(), &owner) != 0 || mkdir(aside.c_str(), 0700) != 0 ||
-      lchown(aside.c_str(), owner.st_uid, owner.st_gid) != 0) {
-    return FileError("create", aside);
-  }
+  TRY(CreateFolder(aside));
   for (const std::string& name : entries) TRY(RenameDurably(folder / name, aside / name));
   return aside.string();
 }

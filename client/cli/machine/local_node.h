@@ -54,6 +54,10 @@ Status SaveMachineProfile(const ConfigFile& config, const std::vector<NodeView>&
 enum class DataState { kEmpty, kStopped, kInUse };
 Result<DataState> StateOfData(const ConfigFile& config);
 
+/// Lets the node found a cluster at its next start, if it has none then, in spite of
+/// cluster.founded. Creates data_dir if need be.
+Status TellToFound(const ConfigFile& config);
+
 /// Moves the node's data into a new folder inside data_dir, itself a complete data folder, and
 /// returns its path; empty: there was no data. kFailedPrecondition: a node runs on it.
 Result<std::string> SetDataAside(const ConfigFile& config);

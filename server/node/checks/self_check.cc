@@ -74,7 +74,8 @@ SelfReport SelfCheck::Report() const {
     report.listeners = listeners_;
   }
   const std::vector<SeedNode>& seeds = context_.config.cluster.seed_nodes;
-  report.is_only_seed_node = seeds.size() == 1 && seeds.front().node == context_.config.self();
+  report.is_only_seed_node = seeds.size() == 1 && seeds.front().node == context_.config.self() &&
+                             !context_.config.cluster.founded;
   return report;
 }
 

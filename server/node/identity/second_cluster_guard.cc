@@ -19,7 +19,7 @@ constexpr troubles::Trouble kRefusesAsSecondCluster{
     .impact = "it has founded a second cluster, which has no records yet",
     .next =
         "stop it, and replace it in the other cluster as after a lost disk "
-        "(docs/operate/incidents.md); or, to serve all the same, restart it with "
+        "(docs/internals/rare-cases.md); or, to serve all the same, restart it with "
         "cluster.allow_second_cluster: true"};
 constexpr troubles::Trouble kServesAsSecondCluster{
     .kind = "second_cluster",
@@ -28,7 +28,7 @@ constexpr troubles::Trouble kServesAsSecondCluster{
     .impact = "clients of the other cluster may read and write in this one",
     .next =
         "stop the nodes that are in the wrong cluster and keep their data "
-        "(docs/operate/incidents.md), or run `jangada node remove` in the other cluster"};
+        "(docs/internals/rare-cases.md), or run `jangada node remove` in the other cluster"};
 
 }  // namespace
 

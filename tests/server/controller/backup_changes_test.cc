@@ -62,6 +62,34 @@ TEST(BackupImage, HoldsNoKeyOfTokensAndDoesNotChangeWithReplicas) {
   EXPECT_TRUE(EncodeImage(former) == image);
 }
 
+TEST(BackupRestore, ATopicGetsItsThreeReplicasBackWhenTheNewClusterGrows) {
+  ClusterMetadata former = FormerCluster();
+  MustApply(MakeTopic("single", {Nodes({1})}), &former);
+  ClusterMetadata metadata = NewCluster({7});
+  MustApply(record::SetFeatureLevel{kGrowingReplicasFeatureLevel}, &metadata);
+  ASSERT_TRUE(Restore(former, &metadata).ok());
+  EXPECT_EQ(metadata.partitions.short_of_replicas, 0U);
+  for (const int32_t node : {8, 9}) {
+    MustApply(record::AdmitNode{NodeId(node)}, &metadata);
+    MustApply(record::RegisterNode{MakeNode(node)}, &metadata);
+  }
+  EXPECT_EQ(metadata.FindTopic("orders")->replication_factor, 3);
+  EXPECT_EQ(metadata.FindTopic("single")->replication_factor, 1);
+}
+
+TEST(BackupRestore, ATopicThatAwaitedAThirdNodeGetsThreeInALargerCluster) {
+  ClusterMetadata former = NewCluster({1});
+  ClusterMetadata metadata = NewCluster({7, 8, 9});
+  for (ClusterMetadata* one : {&former, &metadata}) {
+    MustApply(record::SetFeatureLevel{kGrowingReplicasFeatureLevel}, one);
+  }
+  record::CreateTopic first = MakeTopic("first", {Nodes({1})});
+  first.awaits_third_node = true;
+  MustApply(first, &former);
+  ASSERT_TRUE(Restore(former, &metadata).ok());
+  EXPECT_EQ(metadata.FindTopic("first")->partitions[0].replicas.size(), 3U);
+}
+
 TEST(BackupRestore, FitsASmallerClusterWhoseGroupsAndUsersCameFirst) {
   const ClusterMetadata former = FormerCluster();
   ClusterMetadata metadata = NewCluster({7});

@@ -437,6 +437,20 @@ TEST_F(DiagnoseTest, TwoReplicasOnThreeNodesAreMentioned) {
   EXPECT_NE(Causes().find("NOTICE two_replicas"), std::string::npos) << Causes();
 }
 
+TEST_F(DiagnoseTest, TheFirstTopicsWithOneReplicaAreNamed) {
+  PartitionClasses classes(Report(1));
+  const auto add = [&classes](const std::string& topic) {
+    classes.Add(topic, {.replicas = {1}, .replication_factor = 1, .leader = 1});
+  };
+  for (const char* topic : {"a", "a", "b"}) add(topic);
+  EXPECT_EQ(FirstLine(),
+            "3 partitions have only one replica: one lost disk loses records; add replicas: "
+            "jangada topic alter a b --replicas 3");
+  for (int i = 100; i < 1'000; ++i) add("t" + std::to_string(i));
+  EXPECT_THAT(FirstLine(), HasSubstr(" t106 t107 --replicas 3, then ask again for more"));
+  EXPECT_EQ(Report(1).partitions_size(), 12);
+}
+
 TEST_F(DiagnoseTest, GroupsOfAllNodesAreListedOnceByName) {
   Report(1).add_groups()->set_group("b");
   Report(2).add_groups()->set_group("b");
