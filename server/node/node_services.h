@@ -164,7 +164,7 @@ class NodeServices final : public ReplicasObserver,
   /// Tells the broker what each node told last, whose clock is off, and whether this one is cut
   /// off.
   void LookAtNodes();
-  std::vector<NodeId> Members() const;
+  std::vector<NodeId> ControllerVoters() const;
   std::vector<NodeId> UnheardNodes() const;
   /// After the disk lost whole groups: once all that the cluster knows of here are repaired, a new
   /// group is only new again.

@@ -21,7 +21,8 @@ void NodeServices::OnPeerStatus(const NodeStatus& status) {
 void NodeServices::LookAtNodes() {
   const int64_t now_us = controller_shard().NowUs();
   if (!controller_services_) {  // a node that has not found its cluster hears no statuses
-    return broker_->SetCutOff(cut_off_->Look(Members(), Liveness(config_.self()), {}, now_us));
+    return broker_->SetCutOff(
+        cut_off_->Look(ControllerVoters(), Liveness(config_.self()), {}, now_us));
   }
   const Liveness& liveness = controller_services_->liveness();
   std::map<NodeId, NodeView> nodes = liveness.Nodes(now_us);
@@ -29,27 +30,27 @@ void NodeServices::LookAtNodes() {
   // Old metadata may know too few nodes.
   clocks_->Look(
       &nodes, controller_services_->controller().is_current() ? metadata_.Get()->nodes.size() : 0);
-  broker_->SetCutOff(cut_off_->Look(Members(), liveness, nodes, now_us));
+  broker_->SetCutOff(cut_off_->Look(ControllerVoters(), liveness, nodes, now_us));
   broker_->SetNodes(std::move(nodes),
                     controller_services_->replica().status().membership.membership.voters);
 }
 
 /// By the controller's log: after a crash the metadata may be empty until that has a leader. Nodes
 /// that are being removed do not count, since they are often gone for good.
-std::vector<NodeId> NodeServices::Members() const {
-  std::vector<NodeId> members;
+std::vector<NodeId> NodeServices::ControllerVoters() const {
+  std::vector<NodeId> voters;
   if (controller_services_) {
-    members = controller_services_->replica().status().membership.membership.Members();
+    voters = controller_services_->replica().status().membership.membership.voters;
   }
-  if (members.empty()) {
-    for (const SeedNode& seed : config_.cluster.seed_nodes) members.push_back(seed.node);
+  if (voters.empty()) {
+    for (const SeedNode& seed : config_.cluster.seed_nodes) voters.push_back(seed.node);
   }
   const ClusterMetadataPtr metadata = metadata_.Get();
-  std::erase_if(members, [&metadata](NodeId id) {
+  std::erase_if(voters, [&metadata](NodeId id) {
     const NodeInfo* node = metadata->FindNode(id);
     return node != nullptr && node->removing;
   });
-  return members;
+  return voters;
 }
 
 std::vector<NodeId> NodeServices::UnheardNodes() const {

@@ -113,5 +113,26 @@ class CutOffTest(unittest.TestCase):
         self.assertEqual({stream.end() for stream in streams}, {"DEADLINE_EXCEEDED"})
 
 
+class LearnerTest(unittest.TestCase):
+    def test_two_of_four_nodes_serve_if_they_are_a_majority_of_the_voters(self) -> None:
+        cluster = Cluster(nodes=4)
+        self.addCleanup(cluster.__exit__)
+        seeds = "cluster.seed_nodes=" + ",".join(f"{node}@{cluster.address(node, 'peer')}" for node in (1, 2, 3))
+        cluster.start(1, 2, 3, settings=[seeds])
+        cluster.run("node", "add", "4", "--timeout", "60s", node=1)
+        cluster.start(4, settings=[seeds, "cluster.join=true"])
+        cluster.run("wait", "--caught-up", "--timeout", "60s")
+        cluster.kill(3, 4)
+
+        def down_for_ms() -> int:
+            ask = Stream(channel, "ClusterStatus/GetNodeReport", {}).send().half_close()
+            return min(member.unheard_for_ms for member in ask.receive().members if member.node_id > 2)
+        with grpc.insecure_channel(cluster.address(1), [("grpc.enable_http_proxy", 0)]) as channel:
+            wait_until(lambda: down_for_ms() > 8_000, SECONDS, "a silence beyond the nodes' patience", 0.2)
+        listed = subprocess.run(["kcat", "-b", cluster.address(1, "kafka"), "-L", "-J", "-m", "60"],
+                                stdout=subprocess.PIPE, timeout=SECONDS, check=True).stdout
+        self.assertEqual([broker["id"] for broker in json.loads(listed)["brokers"]], [1, 2])
+
+
 if __name__ == "__main__":
     unittest.main()

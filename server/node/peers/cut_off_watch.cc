@@ -8,12 +8,14 @@
 
 namespace jangada::server {
 
-Status CutOffWatch::Look(const std::vector<NodeId>& members, const Liveness& liveness,
+Status CutOffWatch::Look(const std::vector<NodeId>& voters, const Liveness& liveness,
                          const std::map<NodeId, NodeView>& nodes, int64_t now_us) {
+  const bool was_paused = now_us - std::exchange(looked_us_, now_us) > kOwnPauseUs;
+  if (was_paused && !is_cut_off_) listens_since_us_ = now_us;
   std::string why;
   const std::string name = "node " + std::to_string(self_.value());
-  if (LacksMajority(members, liveness, now_us)) {
-    why = name + " has no contact with a majority of the nodes";
+  if (LacksMajority(voters, liveness, now_us)) {
+    why = name + " has no contact with a majority of the controller's voters";
   } else if (HangsAlone(nodes)) {
     why = "the disk of " + name + " hangs";
   }
@@ -27,14 +29,13 @@ Status CutOffWatch::Look(const std::vector<NodeId>& members, const Liveness& liv
                ErrorReason::kCutOff};
 }
 
-bool CutOffWatch::LacksMajority(const std::vector<NodeId>& members, const Liveness& liveness,
+bool CutOffWatch::LacksMajority(const std::vector<NodeId>& voters, const Liveness& liveness,
                                 int64_t now_us) const {
   const auto is_in_contact = [&](NodeId node) {
-    return node == self_ ||
-           now_us - liveness.LastContactUs(node).value_or(started_us_) < kPatienceUs;
+    const int64_t contact_us = liveness.LastContactUs(node).value_or(listens_since_us_);
+    return node == self_ || now_us - std::max(contact_us, listens_since_us_) < kPatienceUs;
   };
-  return !members.empty() &&
-         2 * std::ranges::count_if(members, is_in_contact) <= std::ssize(members);
+  return !voters.empty() && 2 * std::ranges::count_if(voters, is_in_contact) <= std::ssize(voters);
 }
 
 /// Such a node learns of no new topic, because it cannot write the controller's log.

@@ -47,6 +47,15 @@ TEST_F(CutOffWatchTest, ItTakesFiveSecondsWithoutAMajorityAndEndsWithTheFirstSta
   EXPECT_TRUE(After(1, {3}).ok());
 }
 
+TEST_F(CutOffWatchTest, ItsOwnPauseIsNotTheSilenceOfTheOthersNorDoesItEndOne) {
+  EXPECT_TRUE(After(1, {2, 3}).ok());
+  now_us_ += 60'000'000;
+  EXPECT_TRUE(After(5, {}).ok());
+  EXPECT_FALSE(After(1, {}).ok());
+  now_us_ += 60'000'000;
+  EXPECT_FALSE(After(1, {}).ok());
+}
+
 TEST_F(CutOffWatchTest, ASingleNodeIsNeverCutOff) {
   members_ = {NodeId(1)};
   own_stalled_ms_ = 60'000;
