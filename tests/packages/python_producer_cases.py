@@ -186,10 +186,10 @@ class ProducerTest(ClusterCase):
             client = jangada.Client("{self.cluster.addresses()}")
             client.produce("{self.topic}", "one")
             assert jangada.Consumer(client, "careless", "{self.topic}").poll()
-            jangada.Producer(client, linger=60).send("{self.topic}", "never")"""
+            jangada.Producer(client, linger=60).send("{self.topic}", "two")"""
         done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=WAIT)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stderr, r"\Athe program ends with 1 records unacknowledged.*\n\Z")
+        self.assertEqual((done.stderr, sorted(self.values())), ("", [b"one", b"two"]))
 
     def test_asyncio_sends_and_reads(self) -> None:
         async def work() -> None:

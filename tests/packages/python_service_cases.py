@@ -5,8 +5,6 @@ import asyncio
 import concurrent.futures
 import contextlib
 import json
-import logging
-import multiprocessing
 import os
 import pickle
 import re
@@ -313,20 +311,6 @@ class ForkTest(OneNodeCase):
         writing.result(WAIT)
         written += [f"{kind}-{number}" for kind in ("before", "child", "sent") for number in range(5)]
         self.assertEqual(sorted(self.values()), sorted(value.encode() for value in written))
-
-    def test_a_child_of_multiprocessing_tells_of_the_records_that_it_leaves(self) -> None:
-        context = multiprocessing.get_context("fork")
-        producer, lines = Producer(self.client, linger=30), context.SimpleQueue()
-
-        def job() -> None:
-            logging.getLogger("jangada").addFilter(lambda line: lines.put(line.getMessage()))
-            producer.send(self.topic, "left", partition=0)
-
-        child = context.Process(target=job)
-        child.start()
-        child.join(WAIT)
-        self.assertFalse(lines.empty())
-        self.assertIn("ends with 1 records unacknowledged", lines.get())
 
     def test_what_a_child_cannot_share_raises_at_once_and_stays_the_parents(self) -> None:
         self.write("first")

@@ -7,13 +7,11 @@ A program in C, such as uWSGI, can fork without Python's hooks. Its child is rec
 use of a client. It may connect only if the parent was idle, so under uWSGI the parent's writes leave no stream open.
 """
 
-import multiprocessing.util
 import os
 import sys
 import threading
 import time
 import weakref
-from collections.abc import Callable
 from typing import Protocol
 
 from . import _green_threads
@@ -85,7 +83,6 @@ class Process:
     def __init__(self, may_connect: bool) -> None:
         self.pid = os.getpid()
         self.may_connect = may_connect
-        self.has_last_task = False
         self.calls = Gate()
         self.streams = Gate()
         self.fetches = Gate()  # of tokens
@@ -210,13 +207,6 @@ def is_loading_for_uwsgi() -> bool:
         return False
     is_spooler = hasattr(uwsgi, "i_am_the_spooler") and uwsgi.i_am_the_spooler()
     return not (uwsgi.worker_id() or uwsgi.mule_id() or is_spooler)
-
-
-def at_end_of_child(task: Callable[[], None]) -> None:
-    """A child of multiprocessing ends without atexit. Only the first call counts."""
-    if not current().has_last_task and multiprocessing.parent_process() is not None:
-        current().has_last_task = True
-        multiprocessing.util.Finalize(None, task, exitpriority=0)
 
 
 def forked(what: str) -> JangadaError:

@@ -12,7 +12,7 @@ import weakref
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from . import _fork
+from . import _ending, _fork
 from ._accumulator import Accumulator, aborted
 from ._delivery import Receipt, in_callback
 from ._errors import LOG, JangadaError, closed, from_detail
@@ -221,8 +221,9 @@ class Sender:
 
     def _wake(self, queue: PartitionQueue) -> None:
         if self._thread is None:
-            _fork.at_end_of_child(_warn_of_all)
             self._thread = start_thread("producer", self._run)
+            if self._options.logs_failures and not self._options.transactional_id:  # else a call waits for each record
+                _ending.current().add(self, self._nodes.timeout)
         if self._stream is None:
             self._reportable.notify()
         if queue.ready_at(self._options.linger, may_pipeline=True) < math.inf:
@@ -257,6 +258,9 @@ class Sender:
             with self._lock:
                 self._held.unreported.difference_update(finished)
         self._warn_of_failures(now - WARN_SECONDS)
+        with self._lock:
+            if self._thread is None:
+                _ending.current().remove(self)
 
     def _warn_of_failures(self, until: float) -> None:
         with self._lock:
@@ -418,33 +422,32 @@ class Sender:
         for receipt in self._held.unreported:
             receipt.disown(_fork.forked("this delivery").copy(maybe_done=True))
 
-    def warn_of_end(self) -> None:
-        if self._process is not _fork.current():
-            return
+    def start_finishing(self) -> list[Signal]:
+        return [receipt.reported for receipt in self.hurry()]
+
+    def give_up(self) -> None:
         self._warn_of_failures(time.monotonic())
         with self._lock:
-            if left := self._count_open():
-                LOG.warning("the program ends with %d records unacknowledged; close or flush the producer first", left)
+            cause = f": {self._trouble}" if self._trouble else ""
+            left = self.fail_all(closed("producer"))
+            self._held.take_warning(time.monotonic())  # the line below is about these
+        if left:
+            LOG.warning("the program ends with %d records unacknowledged, which may be lost%s", left, cause)
 
     def abandon(self) -> None:
-        if self._process is not _fork.current():
-            return
-        with self._lock:
+        if self._process is _fork.current():
             self.refuse(closed("producer"), closes=True)
-            self.warn_of_end()
-            self.fail_all(closed("producer"))
+            self.give_up()
 
 
 _ALL: weakref.WeakSet[Sender] = weakref.WeakSet()
 
 
-def _warn_of_all() -> None:
-    """Other threads of a child may still be at work, so nothing is given up."""
-    for sender in list(_ALL):
-        sender.warn_of_end()
-
-
 @atexit.register
-def _abandon_all() -> None:
-    for sender in list(_ALL):
-        sender.abandon()
+def _finish_all() -> None:
+    """It is registered after the handler of _nodes, and so runs while the connections are open."""
+    try:
+        _ending.current().finish()
+    finally:
+        for sender in list(_ALL):
+            sender.abandon()

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TypeVar
 
+from . import _ending
 from ._accumulator import aborted
 from ._consumer import Subscription
 from ._delivery import wait_for_producer
@@ -15,7 +16,7 @@ from ._node import Node
 from ._nodes import PAUSE_SECONDS, Nodes
 from ._partition_queue import Identity
 from ._sender import Sender
-from ._waiting import Deadline, Signal, Waiter, start_thread
+from ._waiting import BLOCKING, Deadline, Signal, Waiter, run, start_thread
 from .v1 import transaction_pb2
 
 ABORT_SECONDS = 1.0  # a close waits at least so long for its abort, which readers need
@@ -144,6 +145,8 @@ class Transactions:
         self._coordinator = _Coordinator(nodes, transactional_id, timeout)
         self._id = transactional_id
         self._sender = sender
+        self._call_timeout = nodes.timeout
+        self._transaction_timeout = timeout
         self._busy = threading.Lock()  # held from the beginning of a transaction to its end
         self._open: list[tuple[Identity, Subscription | None]] = []  # whoever pops its one element ends it
         sender.refuse(_none_is_open())
@@ -161,6 +164,7 @@ class Transactions:
             identity = await self.prepare(waiter)
             self._sender.begin_transaction(identity)
             self._open.append((identity, consumer))
+            _ending.current().add(self, self._call_timeout, expires_in=self._transaction_timeout)
         except BaseException:
             if consumer:
                 consumer.rewind()
@@ -172,6 +176,7 @@ class Transactions:
             taken = self._open.pop()
         except IndexError:
             return None
+        _ending.current().remove(self)
         self._sender.refuse(_none_is_open())
         return taken
 
@@ -220,11 +225,11 @@ class Transactions:
                 consumer.rewind()
             self._busy.release()
 
-    async def close(self, waiter: Waiter, timeout: float | None) -> None:
+    async def close(self, waiter: Waiter, timeout: float | None, cause: str = "a close") -> None:
         """Aborts an open transaction, and waits for that up to `timeout` seconds."""
         if (taken := self._take_open()) is None:
             return
-        LOG.warning("a close aborts the open transaction of %s, with all its records", self._id)
+        LOG.warning("%s aborts the open transaction of %s, with all its records", cause, self._id)
         self._sender.fail_all(aborted("the producer was closed"))
         decision, over = self._coordinator.decide(commit=False), Signal()
         errors: list[JangadaError] = []
@@ -246,6 +251,27 @@ class Transactions:
             self._busy.release()
         if errors and not errors[0].retriable and errors[0].code != "CLOSED":
             raise errors[0]
+
+    def start_finishing(self) -> list[Signal]:
+        """The program ends while a transaction is open."""
+        over = Signal()
+
+        def abort() -> None:
+            try:
+                run(self.close(BLOCKING, None, "the end of the program"))
+            except JangadaError as error:
+                LOG.warning("the abort of the transaction of %s has failed: %s", self._id, error)
+            finally:
+                over.set()
+
+        if not _ending.CAN_START_THREADS:
+            return []
+        start_thread("transaction", abort)
+        return [over]
+
+    def give_up(self) -> None:
+        if self._open:
+            LOG.warning("the program ends within a transaction of %s; its time-out will abort it", self._id)
 
     async def _abort(self, waiter: Waiter) -> None:
         self._sender.fail_all(aborted("it was given up"))
