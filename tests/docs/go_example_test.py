@@ -1,4 +1,4 @@
-"""The Go example is built as docs/develop/clients/grpc.md says, and its programs go on while a node dies.
+"""The Go example is built as docs/develop/clients/grpc.md says, and its programs go on while a node dies or hangs.
 
 scripts/lib/test_tools.sh has downloaded its modules.
 """
@@ -20,16 +20,19 @@ COUNT, WAIT = 1000, 90
 
 
 class GoExampleTest(unittest.TestCase):
-    def setUp(self) -> None:
-        checkout = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.folder = checkout / "docs" / "examples" / "go"
-        shutil.copytree(ROOT / "docs" / "examples" / "go", self.folder, ignore=shutil.ignore_patterns("bin", "jangada"))
+    @classmethod
+    def setUpClass(cls) -> None:
+        checkout = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.folder = checkout / "docs" / "examples" / "go"
+        shutil.copytree(ROOT / "docs" / "examples" / "go", cls.folder, ignore=shutil.ignore_patterns("bin", "jangada"))
         (checkout / "proto").symlink_to(ROOT / "proto")
         section = (ROOT / "docs/develop/clients/grpc.md").read_text().partition("\n## Go and other languages\n")[2]
         commands = re.findall(r"(?ms)^```bash\n(.*?)^```$", section)[0]
         built = subprocess.run(["bash", "-euc", f"{commands}go build ./..."], cwd=checkout, capture_output=True,
                                text=True, env=dict(os.environ, GOPROXY="off"), timeout=1500, check=False)
-        self.assertEqual(built.returncode, 0, built.stderr)
+        assert built.returncode == 0, built.stderr
+
+    def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
 
     def start(self, name: str, program: str, *words: str, node: int | None = None) -> subprocess.Popen[bytes]:
@@ -45,6 +48,27 @@ class GoExampleTest(unittest.TestCase):
 
     def finish(self, name: str, process: subprocess.Popen[bytes]) -> None:
         self.assertEqual(process.wait(WAIT), 0, self.lines(f"{name}.err"))
+
+    def test_all_programs_go_on_when_their_node_is_frozen(self) -> None:
+        readers = ("member", "worker")
+        for name in readers:
+            self.start(name, name)
+        producer = self.start("producer", "producer", str(COUNT))
+
+        def ids(lines: list[str]) -> list[int]:
+            return sorted(json.loads(line[line.index("{"):])["id"] for line in lines)
+
+        wait_until(lambda: all(self.lines(f"{name}.out") for name in readers), WAIT, "the first payments")
+        self.cluster.pause(1)  # all programs begin there
+        self.addCleanup(self.cluster.resume, 1)
+        self.finish("producer", producer)
+        self.finish("late", self.start("late", "producer", "0"))
+        self.cluster.run("produce", "payments", "--value", json.dumps({"id": COUNT}), node=2)
+        expected = list(range(COUNT + 1))
+        self.assertEqual(ids(self.cluster.run("consume", "payments", node=2).splitlines()), expected)
+        for name in readers:
+            wait_until(lambda name=name: set(ids(self.lines(f"{name}.out"))) == set(expected), 2 * WAIT,
+                       f"all payments at the {name}", pause_seconds=0.2)
 
     def test_two_members_share_the_payments_and_print_each_once(self) -> None:
         members = {name: self.start(name, "member") for name in "ab"}
@@ -95,7 +119,7 @@ class GoExampleTest(unittest.TestCase):
                 self.assertEqual(holes.read_with(self.folder / "bin" / name, cluster.addresses()), holes.PAYMENTS)
 
     def check_that_two_workers_accept_each_payment_and_reject_the_rest(self) -> None:
-        """No test of its own, which would build the programs again. One payment is there already."""
+        """One payment is there already."""
         for name, node in (("v", 2), ("w", 3)):
             self.start(name, "worker", node=node)
         self.cluster.run("produce", "payments", "--value", "no JSON", node=2)

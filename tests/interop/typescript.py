@@ -93,6 +93,30 @@ def run_through_faults(example: Example, cluster: harness.Cluster) -> None:
     check_partitioner(cluster, lines)
 
 
+def follow_a_changing_topic(example: Example, cluster: harness.Cluster) -> None:
+    """The consumer's node dies while its next one is paused. Then the topic grows, and gets a large record."""
+    def write(partition: int, value: str) -> None:
+        subprocess.run([*cluster.command(3), "produce", "payments", "--partition", str(partition), "--timeout", "60"],
+                       input=value, text=True, stdout=subprocess.DEVNULL, timeout=SECONDS, check=True)
+        if not (line := consumer.next_line(time.monotonic() + SECONDS)) or not line.endswith(value):
+            raise Failed(f"the consumer did not print the record of partition {partition}: {consumer.last_error()}")
+
+    cluster.run("topic", "create", "payments", "--partitions", "1", "--config", "max.message.bytes=8388608")
+    consumer = example.start("consumer", cluster)
+    try:
+        write(0, "first")
+        cluster.pause(2)
+        cluster.kill(1)
+        cluster.start(1)
+        write(0, "second")
+        cluster.resume(2)
+        cluster.run("topic", "alter", "payments", "--partitions", "2", "--yes", node=3)
+        write(1, "x" * (5 << 20))
+    finally:
+        cluster.resume(2)
+        consumer.kill()
+
+
 def read_through_holes(example: Example) -> None:
     with harness.Cluster(nodes=1, settings=holes.SETTINGS) as cluster:
         holes.fill(cluster, "payments")
@@ -108,6 +132,8 @@ def play(folder: pathlib.Path) -> tuple[dict[str, dict[str, object]], dict[str, 
         example.install()
         with harness.Cluster() as cluster:
             run_through_faults(example, cluster)
+        with harness.Cluster() as cluster:
+            follow_a_changing_topic(example, cluster)
         read_through_holes(example)
     except installers.Impossible as error:
         harness.say(f"{FEATURE}: SKIPPED: {error}")

@@ -9,7 +9,7 @@ import { InitProducerResponse, ProduceRequest } from "./generated/jangada/v1/log
 import { partitionOf } from "./partitioner";
 
 run(async (cluster, count) => {
-  const sequences = new Array<number>(await cluster.openTopic()).fill(0); // of each partition's next record
+  const sequences = (await cluster.openTopic()).partitions.map(() => 0); // of each partition's next record
   const identity = await cluster.call<InitProducerResponse>((node, ...rest) => node.log.initProducer({}, ...rest));
   for (let id = 0; id < count; id++) {
     const account = `account-${id % 10}`;

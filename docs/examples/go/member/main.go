@@ -45,6 +45,7 @@ type piece struct {
 type member struct {
 	cluster   *cluster.Cluster
 	subscribe *pb.GroupMemberRequest_Subscribe // with its id and generation, a new stream takes a broken one's place
+	topicID   string                           // of the topic that the positions belong to
 	positions map[int32]int64                  // of the assigned partitions: the offset to read next
 	pieces    chan piece                       // nil while it reads nothing
 	stop      context.CancelFunc               // ends the fetches
@@ -74,13 +75,16 @@ func logStart(ctx context.Context, c *cluster.Cluster, partition int32) (offset 
 }
 
 // fetch reads one partition until ctx is done. It goes on behind records that were deleted.
-func fetch(ctx context.Context, c *cluster.Cluster, partition int32, offset int64, pieces chan<- piece) {
+func fetch(ctx context.Context, c *cluster.Cluster, place *pb.GroupOffset, pieces chan<- piece) {
+	// With the two ids a fetch fails, and skips nothing, if the topic is created again or the cluster is restored.
+	partition, offset, topicID, clusterID := place.Partition, place.Offset, place.TopicId, ""
 	for {
 		next := piece{partition: partition}
 		next.err = c.Call(ctx, func(ctx context.Context, node *grpc.ClientConn) (err error) {
 			next.answer, err = pb.NewLogClient(node).Fetch(ctx, &pb.FetchRequest{
 				Topic: cluster.Topic, Partition: partition, Offset: offset, MinBytes: 1, MaxWaitMs: 1000,
-				Isolation: pb.Isolation_ISOLATION_READ_COMMITTED, MaxRecordBytes: math.MaxInt32})
+				Isolation: pb.Isolation_ISOLATION_READ_COMMITTED, MaxRecordBytes: math.MaxInt32,
+				TopicId: topicID, ClusterId: clusterID})
 			return err
 		})
 		if status.Code(next.err) == codes.OutOfRange {
@@ -101,6 +105,9 @@ func fetch(ctx context.Context, c *cluster.Cluster, partition int32, offset int6
 			return
 		}
 		offset = next.answer.NextOffset
+		if next.answer.TopicId != "" {
+			topicID, clusterID = next.answer.TopicId, next.answer.ClusterId
+		}
 	}
 }
 
@@ -113,12 +120,11 @@ func (m *member) assign(assignment *pb.GroupMemberResponse_Assignment) {
 	ctx, stop := context.WithCancel(context.Background())
 	m.pieces, m.stop = make(chan piece), stop
 	for _, place := range assignment.Partitions {
-		offset := place.Offset
-		if offset < 0 { // nothing is committed
-			offset = 0
+		if place.Offset < 0 { // nothing is committed
+			place.Offset = 0
 		}
-		m.positions[place.Partition] = offset
-		go fetch(ctx, m.cluster, place.Partition, offset, m.pieces)
+		m.topicID, m.positions[place.Partition] = place.TopicId, place.Offset
+		go fetch(ctx, m.cluster, place, m.pieces)
 	}
 	log.Printf("reading %d partitions", len(m.positions))
 }
@@ -144,7 +150,8 @@ func (m *member) print(next piece) {
 func (m *member) commit(stream pb.ConsumerGroup_JoinClient) {
 	commit := &pb.GroupMemberRequest_Commit{}
 	for partition, offset := range m.positions {
-		commit.Offsets = append(commit.Offsets, &pb.GroupOffset{Topic: cluster.Topic, Partition: partition, Offset: offset})
+		commit.Offsets = append(commit.Offsets,
+			&pb.GroupOffset{Topic: cluster.Topic, TopicId: m.topicID, Partition: partition, Offset: offset})
 	}
 	if len(commit.Offsets) > 0 {
 		send(stream, &request{Message: &pb.GroupMemberRequest_Commit_{Commit: commit}})
@@ -169,6 +176,8 @@ func (m *member) hear(stream pb.ConsumerGroup_JoinClient, response *pb.GroupMemb
 		send(stream, &request{Message: &pb.GroupMemberRequest_Released_{Released: &pb.GroupMemberRequest_Released{}}})
 	case response.GetCommitAck().GetError() != nil:
 		log.Print("a commit failed: ", response.GetCommitAck().Error.Message)
+	case len(response.GetCommitAck().GetFailed()) > 0:
+		log.Print("some offsets were not committed: ", response.GetCommitAck().Failed)
 	}
 }
 

@@ -1,5 +1,9 @@
-// A worker of the queue "receipts", which prints payments: worker NODE. Start as many as you like. It ends when its
-// stream breaks, and the others get the payment that it held.
+// A worker of the queue "receipts", which prints payments.
+//
+//	worker NODE[,NODE...]
+//
+// Start as many as you like. If its node dies or hangs, it goes on at the next, and the payment that it held is
+// delivered again.
 package main
 
 import (
@@ -10,36 +14,55 @@ import (
 	"os"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
+	"payments/cluster"
 	pb "payments/jangada/v1"
 )
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		log.Fatal(err)
+// work prints one payment, and says what is to become of it.
+func work(payment []byte) pb.Settlement_Outcome {
+	if !json.Valid(payment) {
+		return pb.Settlement_REJECT
 	}
-	return value
+	if _, err := fmt.Printf("%s\n", payment); err != nil {
+		return pb.Settlement_RETRY
+	}
+	return pb.Settlement_ACCEPT
+}
+
+// receive runs one stream, until it breaks.
+func receive(node *grpc.ClientConn) error {
+	stream, err := pb.NewQueueClient(node).Receive(context.Background())
+	if err != nil {
+		return err
+	}
+	// When a Send fails, the next Recv says why.
+	_ = stream.Send(&pb.ReceiveRequest{Subscribe: &pb.ReceiveRequest_Subscribe{Queue: "receipts", Topics: []string{cluster.Topic}}})
+	for {
+		response, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		for _, settled := range response.Settled {
+			if settled.Error != nil {
+				log.Print("a payment may be delivered again: ", settled.Error.Message)
+			}
+		}
+		for _, job := range response.Deliveries {
+			done := &pb.Settlement{Topic: job.Topic, Partition: job.Partition, Offset: job.Record.Offset,
+				DeliveryId: job.DeliveryId, Outcome: work(job.Record.Value)}
+			_ = stream.Send(&pb.ReceiveRequest{Settlements: []*pb.Settlement{done}})
+		}
+	}
 }
 
 func main() {
 	if len(os.Args) != 2 {
-		log.Fatal("usage: worker NODE")
+		log.Fatal("usage: worker NODE[,NODE...]")
 	}
-	node := must(grpc.Dial(os.Args[1], grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))
-	stream := must(pb.NewQueueClient(node).Receive(context.Background()))
-	// When a Send fails, the next Recv says why.
-	_ = stream.Send(&pb.ReceiveRequest{Subscribe: &pb.ReceiveRequest_Subscribe{Queue: "receipts", Topics: []string{"payments"}}})
-	for {
-		for _, job := range must(stream.Recv()).Deliveries {
-			done := &pb.Settlement{Topic: job.Topic, Partition: job.Partition, Offset: job.Record.Offset,
-				DeliveryId: job.DeliveryId, Outcome: pb.Settlement_ACCEPT}
-			if !json.Valid(job.Record.Value) {
-				done.Outcome = pb.Settlement_REJECT
-			} else if _, err := fmt.Printf("%s\n", job.Record.Value); err != nil {
-				done.Outcome = pb.Settlement_RETRY
-			}
-			_ = stream.Send(&pb.ReceiveRequest{Settlements: []*pb.Settlement{done}})
-		}
+	c, err := cluster.Connect(os.Args[1])
+	if err != nil {
+		log.Fatal(err)
 	}
+	log.Fatal(c.Retry(context.Background(), receive))
 }
