@@ -35,10 +35,10 @@ class GoExampleTest(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
 
-    def start(self, name: str, program: str, *words: str, node: int | None = None) -> subprocess.Popen[bytes]:
-        nodes = self.cluster.address(node) if node else self.cluster.addresses()
+    def start(self, name: str, program: str, *words: str, nodes: tuple[int, ...] = (1, 2, 3)) -> subprocess.Popen[bytes]:
+        addresses = ",".join(map(self.cluster.address, nodes))
         with open(self.folder / f"{name}.out", "wb") as out, open(self.folder / f"{name}.err", "wb") as errors:
-            process = subprocess.Popen([self.folder / "bin" / program, nodes, *words], stdout=out, stderr=errors)
+            process = subprocess.Popen([self.folder / "bin" / program, addresses, *words], stdout=out, stderr=errors)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
@@ -50,19 +50,22 @@ class GoExampleTest(unittest.TestCase):
         self.assertEqual(process.wait(WAIT), 0, self.lines(f"{name}.err"))
 
     def test_all_programs_go_on_when_their_node_is_frozen(self) -> None:
+        self.cluster.run("topic", "create", "payments", "--partitions", "3")
+        self.cluster.run("queue", "create", "receipts", "payments")
+        self.cluster.stop(2)  # the programs know nodes 1 and 2, so they are at node 1 when it is frozen
         readers = ("member", "worker")
         for name in readers:
-            self.start(name, name)
-        producer = self.start("producer", "producer", str(COUNT))
+            self.start(name, name, nodes=(1, 2))
+        producer = self.start("producer", "producer", str(COUNT), nodes=(1, 2))
 
         def ids(lines: list[str]) -> list[int]:
             return sorted(json.loads(line[line.index("{"):])["id"] for line in lines)
 
         wait_until(lambda: all(self.lines(f"{name}.out") for name in readers), WAIT, "the first payments")
-        self.cluster.pause(1)  # all programs begin there
+        self.cluster.pause(1)
         self.addCleanup(self.cluster.resume, 1)
+        self.cluster.start(2)
         self.finish("producer", producer)
-        self.finish("late", self.start("late", "producer", "0"))
         self.cluster.run("produce", "payments", "--value", json.dumps({"id": COUNT}), node=2)
         expected = list(range(COUNT + 1))
         self.assertEqual(ids(self.cluster.run("consume", "payments", node=2).splitlines()), expected)
@@ -121,7 +124,7 @@ class GoExampleTest(unittest.TestCase):
     def check_that_two_workers_accept_each_payment_and_reject_the_rest(self) -> None:
         """One payment is there already."""
         for name, node in (("v", 2), ("w", 3)):
-            self.start(name, "worker", node=node)
+            self.start(name, "worker", nodes=(node,))
         self.cluster.run("produce", "payments", "--value", "no JSON", node=2)
         self.finish("producer", self.start("producer", "producer", "50"))
         api = Client(self.cluster.port("http", 2))

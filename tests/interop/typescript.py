@@ -5,6 +5,7 @@ import collections
 import json
 import pathlib
 import shutil
+import socket
 import subprocess
 import time
 
@@ -32,8 +33,8 @@ class Example(installers.Client):
             raise Failed(f"it does not build: {built.stdout[-600:]} {built.stderr[-300:]}")
         self.programs = example / "bin"
 
-    def start(self, name: str, cluster: harness.Cluster) -> Program:
-        return Program(["node", self.programs / f"{name}.js", cluster.addresses()], str(PAYMENTS), {})
+    def start(self, name: str, addresses: str) -> Program:
+        return Program(["node", self.programs / f"{name}.js", addresses], str(PAYMENTS), {})
 
 
 def judge(lines: list[str], stored: list[str]) -> None:
@@ -64,7 +65,7 @@ def check_partitioner(cluster: harness.Cluster, lines: list[str]) -> None:
 
 
 def run_through_faults(example: Example, cluster: harness.Cluster) -> None:
-    programs = consumer, producer = example.start("consumer", cluster), example.start("producer", cluster)
+    programs = consumer, producer = [example.start(name, cluster.addresses()) for name in ("consumer", "producer")]
     lines: list[str] = []
     deadline = time.monotonic() + SECONDS
 
@@ -93,27 +94,24 @@ def run_through_faults(example: Example, cluster: harness.Cluster) -> None:
     check_partitioner(cluster, lines)
 
 
-def follow_a_changing_topic(example: Example, cluster: harness.Cluster) -> None:
-    """The consumer's node dies while its next one is paused. Then the topic grows, and gets a large record."""
+def follow_a_changing_topic(example: Example, cluster: harness.Cluster, silent: socket.socket) -> None:
+    """The consumer's node restarts, and its other address never answers. Then the topic grows."""
     def write(partition: int, value: str) -> None:
-        subprocess.run([*cluster.command(3), "produce", "payments", "--partition", str(partition), "--timeout", "60"],
+        subprocess.run([*cluster.command(), "produce", "payments", "--partition", str(partition), "--timeout", "60"],
                        input=value, text=True, stdout=subprocess.DEVNULL, timeout=SECONDS, check=True)
         if not (line := consumer.next_line(time.monotonic() + SECONDS)) or not line.endswith(value):
             raise Failed(f"the consumer did not print the record of partition {partition}: {consumer.last_error()}")
 
     cluster.run("topic", "create", "payments", "--partitions", "1", "--config", "max.message.bytes=8388608")
-    consumer = example.start("consumer", cluster)
+    consumer = example.start("consumer", f"{cluster.addresses()},127.0.0.1:{silent.getsockname()[1]}")
     try:
         write(0, "first")
-        cluster.pause(2)
         cluster.kill(1)
         cluster.start(1)
         write(0, "second")
-        cluster.resume(2)
-        cluster.run("topic", "alter", "payments", "--partitions", "2", "--yes", node=3)
+        cluster.run("topic", "alter", "payments", "--partitions", "2", "--yes")
         write(1, "x" * (5 << 20))
     finally:
-        cluster.resume(2)
         consumer.kill()
 
 
@@ -132,8 +130,8 @@ def play(folder: pathlib.Path) -> tuple[dict[str, dict[str, object]], dict[str, 
         example.install()
         with harness.Cluster() as cluster:
             run_through_faults(example, cluster)
-        with harness.Cluster() as cluster:
-            follow_a_changing_topic(example, cluster)
+        with harness.Cluster(nodes=1) as cluster, socket.create_server(("127.0.0.1", 0)) as silent:
+            follow_a_changing_topic(example, cluster, silent)
         read_through_holes(example)
     except installers.Impossible as error:
         harness.say(f"{FEATURE}: SKIPPED: {error}")
