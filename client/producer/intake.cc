@@ -71,6 +71,12 @@ bool Intake::AwaitAllThrough(int64_t timeout_ms) {
   return all;
 }
 
+void Intake::AwaitAdmittedThrough(int64_t timeout_ms) {
+  std::unique_lock lock(mutex_);
+  MonotonicWaitFor(room_, lock, std::chrono::milliseconds(BoundedMs(timeout_ms)),
+                   [this] { return buffered_bytes_ == 0; });
+}
+
 int64_t Intake::under_way() const {
   const std::lock_guard lock(mutex_);
   return under_way_;

@@ -48,6 +48,8 @@ class Intake {
   void Shut();
   /// Waits until everything is through; what comes meanwhile is taken to be in a hurry.
   bool AwaitAllThrough(int64_t timeout_ms);
+  /// The same for the admitted records alone. REQUIRES: it is shut.
+  void AwaitAdmittedThrough(int64_t timeout_ms);
   int64_t under_way() const;
 
   // ---- the loop ----

@@ -32,6 +32,7 @@ Producer::~Producer() {
   }
   ThreadExecutor& loop = core_.loop;
   impl_->Shut();
+  impl_->FlushAdmitted();
   loop.RunAndWait([this] { impl_->Close(); });
   // A callback that sends again is called again, in vain; one that never gives up is left alone.
   for (int i = 0; i < kLastRounds && impl_->under_way() > 0; ++i) loop.RunAndWait([] {});
@@ -71,7 +72,8 @@ bool Producer::TrySend(const std::string& topic, Record&& record, Callback<Resul
 }
 
 bool Producer::Flush(int64_t timeout_ms) {
-  return !core_.fork_guard.inherited() && impl_->Flush(timeout_ms);
+  if (core_.fork_guard.inherited() || !impl_->Flush(timeout_ms)) return false;
+  return !impl_->failures().TakeUnreportedSinceFlush();
 }
 
 bool Producer::Close(int64_t timeout_ms) {
@@ -79,12 +81,12 @@ bool Producer::Close(int64_t timeout_ms) {
   impl_->Shut();
   const bool through = impl_->Flush(timeout_ms);
   core_.loop.RunAndWait([this] { impl_->Close(); });
-  return through;
+  return through && !impl_->failures().HasUnreported();
 }
 
 Status Producer::TakeFirstFailure() {
   TRY(core_.fork_guard.Check());
-  return impl_->TakeFirstFailure();
+  return impl_->failures().TakeFirst();
 }
 
 int64_t Producer::under_way() const {

@@ -14,6 +14,8 @@ namespace {
 
 /// What a request has beside its batch: names and numbers.
 constexpr size_t kRequestOverhead = 4 << 10;
+/// A try ends at the latest so long after its try_timeout_ms.
+constexpr int64_t kTryGraceMs = 500;
 
 }  // namespace
 
@@ -73,6 +75,17 @@ void Producer::Impl::Refuse(Intake::Pending pending, Error error) {
 }
 
 bool Producer::Impl::Flush(int64_t timeout_ms) {
+  SendAllNow();
+  return intake_.AwaitAllThrough(timeout_ms);
+}
+
+void Producer::Impl::FlushAdmitted() {
+  SendAllNow();
+  intake_.AwaitAdmittedThrough(BoundedMs(options_.delivery_timeout_ms) +
+                               BoundedMs(options_.try_timeout_ms) + kTryGraceMs);
+}
+
+void Producer::Impl::SendAllNow() {
   CHECK(!core_.loop.IsCurrent());
   core_.loop.Post([self = shared_from_this()] {
     for (auto& [name, topic] : self->topics_) {
@@ -83,7 +96,6 @@ bool Producer::Impl::Flush(int64_t timeout_ms) {
       }
     }
   });
-  return intake_.AwaitAllThrough(timeout_ms);
 }
 
 void Producer::Impl::BeginTransaction(const ProducerIdentity& identity) {
@@ -121,7 +133,7 @@ void Producer::Impl::Close() {
 
 void Producer::Impl::Fail(const std::string& topic, Callback<Result<Delivery>>& done,
                           const Error& error) {
-  failures_->KeepIfFirst(error);
+  failures_->Note(error, /*has_callback=*/static_cast<bool>(done));
   if (done) return done(error);
   if (!transactional_) failures_->Warn(topic, error);  // a transaction's Commit returns the error
 }

@@ -53,12 +53,16 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   bool TrySubmit(Intake::Pending* pending);
   /// Tells it why it is not taken.
   void Refuse(Intake::Pending pending, Error error);
+  /// False: some records are still under way.
   bool Flush(int64_t timeout_ms);
+  /// Waits up to the delivery timeout for the records that were taken. Refused ones do not count,
+  /// since a callback may send them again for ever. REQUIRES: it is shut.
+  void FlushAdmitted();
   /// From now on, records go under this identity. REQUIRES: none is under way; not on the loop.
   void BeginTransaction(const ProducerIdentity& identity);
   /// Fails the records that are under way, and all that come before the next transaction.
   void GiveUpTransaction(const Error& why);
-  Status TakeFirstFailure() { return failures_->TakeFirst(); }
+  FailureReporter& failures() { return *failures_; }
   void Shut() { intake_.Shut(); }
   int64_t under_way() const { return intake_.under_way(); }
   int64_t acknowledged_requests() const { return acknowledged_requests_.load(); }
@@ -90,6 +94,8 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   };
 
   bool Admit(Intake::Pending* pending, int64_t wait_ms);
+  /// Ends all lingering. Not on the loop.
+  void SendAllNow();
   /// Every record that fails comes here.
   void Fail(const std::string& topic, Callback<Result<Delivery>>& done, const Error& error);
   void FailAll(const Error& error);

@@ -33,9 +33,9 @@ class Producer {
  public:
   /// `client` outlives it. Connects to nothing yet.
   Producer(Client& client, ProducerOptions options);
-  /// What is not acknowledged by now fails with kShuttingDown: call Flush or Close before. If
-  /// records were sent without a callback, ClientOptions::on_warning hears of it. Not while another
-  /// thread is in a call.
+  /// Closes it, and waits for its records up to their delivery_timeout_ms, also while an exception
+  /// unwinds the stack; Close(0) before it avoids the wait. Failures go to the records' callbacks,
+  /// or else to ClientOptions::on_warning. Not while another thread is in a call.
   ~Producer();
   Producer(const Producer&) = delete;
   Producer& operator=(const Producer&) = delete;
@@ -64,12 +64,14 @@ class Producer {
                              std::optional<int32_t> partition = std::nullopt);
 
   /// Sends at once what waits for more, and blocks until every record is complete (acknowledged or
-  /// failed). False: some are still in flight after the timeout. True does not mean that they were
-  /// written: call TakeFirstFailure. Not from a callback.
+  /// failed). False: some are still in flight after the timeout, or a failure is unreported: its
+  /// record had neither a callback nor a future, and TakeFirstFailure was not called since. Such a
+  /// failure makes only one Flush false, so `while (!Flush(...))` ends. Not from a callback.
   bool Flush(int64_t timeout_ms);
 
   /// Flush, then the end: what is still in flight fails, and so does every later Send, with
-  /// kShuttingDown. Returns the result of Flush. Not from a callback.
+  /// kShuttingDown. False: some were still in flight, or a failure is unreported, even if a Flush
+  /// has returned false for it. Not from a callback.
   bool Close(int64_t timeout_ms);
 
   /// The error of the first record that has failed since the last call, with or without a callback.

@@ -276,7 +276,7 @@ TEST_F(ClientTest, WhatIsNotAcknowledgedFailsWhenTheProducerIsClosed) {
   {
     Producer producer(*client_, kQuick);
     for (int i = 0; i < 50; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
-    EXPECT_FALSE(producer.Flush(50));
+    EXPECT_FALSE(producer.Close(50));
   }
   const auto results = deliveries.results();
   ASSERT_EQ(results.size(), 50U);
@@ -344,7 +344,7 @@ TEST_F(ClientTest, ARecordMayBeSentWithoutACallback) {
   Producer producer(*client_, kQuick);
   producer.Send("t", Numbered(0), nullptr);
   producer.Send("nowhere", Numbered(0), nullptr);
-  EXPECT_TRUE(producer.Flush(kCallTimeoutMs));
+  EXPECT_FALSE(producer.Flush(kCallTimeoutMs));
   EXPECT_EQ(cluster_.Records(At("t", 0)).size(), 1U);
 }
 

@@ -1,6 +1,8 @@
 // The C++ library fails no record that can be written, and reports each one that it drops or skips.
 #include <future>
 #include <map>
+#include <memory>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -47,10 +49,62 @@ class FailedRecordsTest : public LibraryTest {
 TEST_F(FailedRecordsTest, RecordsWithoutACallbackAreCountedInFewWarnings) {
   client::Producer producer(*client_, {});
   SendMany(producer);
-  EXPECT_TRUE(producer.Flush(kCallMs));
+  EXPECT_FALSE(producer.Flush(kCallMs));
   EXPECT_THAT(warnings(), ::testing::HasSubstr("has failed for topic '" + out_ + "': there is no"));
-  EXPECT_TRUE(producer.Close(kCallMs));
+  EXPECT_FALSE(producer.Close(kCallMs));
   EXPECT_THAT(warnings(), ::testing::HasSubstr("1999 more records without a callback"));
+}
+
+TEST_F(FailedRecordsTest, AnUnreportedFailureFailsOneFlushAndEveryCloseUntilItIsTaken) {
+  client::Producer producer(*client_, {});
+  for (int round = 0; round < 2; ++round) {
+    producer.Send(out_, {.value = "x"}, nullptr);
+    EXPECT_FALSE(producer.Flush(kCallMs));
+    EXPECT_TRUE(producer.Flush(kCallMs));
+  }
+  EXPECT_FALSE(producer.Close(kCallMs));
+  EXPECT_FALSE(producer.Close(kCallMs));
+  EXPECT_EQ(producer.TakeFirstFailure().error().code, ErrorCode::kUnknownTopic);
+  EXPECT_TRUE(producer.Close(kCallMs));
+}
+
+TEST_F(FailedRecordsTest, AProducerDeliversWhenItIsDestroyed) {
+  CreateOutput({});
+  const client::ProducerOptions lingering{.linger_ms = 600'000, .delivery_timeout_ms = 900'000};
+  const auto end = [this] { return client_->EndOffsets(out_, kCallMs)->at({out_, 0}); };
+  int64_t sent = 0;
+  {
+    client::Producer producer(*client_, lingering);
+    sent += std::ssize(SendMany(producer));
+  }
+  EXPECT_EQ(end(), sent) << "at the end of its scope";
+
+  auto owner = std::make_unique<client::Producer>(*client_, lingering);
+  sent += std::ssize(SendMany(*owner));
+  owner = std::make_unique<client::Producer>(*client_, lingering);
+  EXPECT_EQ(end(), sent) << "when another takes its place";
+
+  const auto send_and_throw = [&] {
+    client::Producer producer(*client_, lingering);
+    sent += std::ssize(SendMany(producer));
+    throw std::runtime_error("of the program");
+  };
+  EXPECT_THROW(send_and_throw(), std::runtime_error);
+  EXPECT_EQ(end(), sent) << "while an exception unwinds the stack";
+  EXPECT_EQ(warnings(), "");
+}
+
+TEST_F(FailedRecordsTest, ADestructorReportsWhatFailsAndEndsAtTheDeliveryTimeout) {
+  client::Producer(*client_, {}).Send(out_, {.value = "x"}, nullptr);
+  EXPECT_THAT(warnings(), ::testing::HasSubstr("has failed for topic '" + out_ + "': there is no"));
+  Status outcome;
+  cluster_->Pause(1);
+  client::Producer(*client_, {.delivery_timeout_ms = 200, .try_timeout_ms = 200})
+      .Send(name_, {.value = "x"}, [&](const Result<client::Delivery>& delivery) {
+        if (!delivery.ok()) outcome = delivery.error();
+      });
+  cluster_->Resume(1);
+  EXPECT_FALSE(outcome.ok());
 }
 
 TEST_F(FailedRecordsTest, TheFirstFailureIsKeptUntilItIsTaken) {

@@ -96,7 +96,11 @@ TEST_F(LibraryTest, RecordsWithoutACallbackThatAProducerGivesUpAreReported) {
     EXPECT_TRUE(producer.Close(kCallMs));
   }
   EXPECT_EQ(warnings(), "");
-  client::Producer(*client_, {.linger_ms = 60'000}).Send(name_, {.value = "dropped"}, nullptr);
+  cluster_->Pause(1);
+  client::Producer producer(*client_, {});
+  producer.Send(name_, {.value = "dropped"}, nullptr);
+  EXPECT_FALSE(producer.Close(0));
+  cluster_->Resume(1);
   EXPECT_THAT(warnings(), HasSubstr("closed before 1 of its records were acknowledged"));
 }
 

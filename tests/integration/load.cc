@@ -32,6 +32,7 @@ Load::Load(const TestCluster& cluster, const std::string& topic, int partitions,
 Load::~Load() {
   stop_ = true;
   if (thread_.joinable()) thread_.join();
+  producer_->Close(0);  // the nodes may be gone
 }
 
 void Load::Run(std::chrono::microseconds gap) {

@@ -75,6 +75,7 @@ class ProduceWorker {
       Send(&producer, due_us);
     }
     FlushPatiently(producer, plan_.producer_options.delivery_timeout_ms + kFlushGraceMs);
+    producer.Close(0);  // or its destructor would wait again for what is left
     requests_ = producer.acknowledged_requests();
   }
 

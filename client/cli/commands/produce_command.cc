@@ -405,7 +405,9 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   }
   FlushPatiently(producer, context.timeout_ms + kFlushGraceMs);
   progress.Wipe();
-  TRY(outcome.Verdict(sent, all_sent));
+  const Status verdict = outcome.Verdict(sent, all_sent);
+  producer.Close(0);  // or its destructor would wait again for what is left
+  TRY(verdict);
   if (!input_read.ok()) return AfterProducing(sent, input_read.error());
   for (const std::string& warning : records.Warnings()) {
     std::cerr << "jangada: warning: " << warning << "\n";

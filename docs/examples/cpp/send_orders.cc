@@ -22,8 +22,5 @@ int main(int argc, char** argv) {
     const std::string customer = order.substr(0, order.find(' '));
     producer.Send("orders", {.key = customer, .value = order}, nullptr);
   }
-  producer.Close(120'000);  // what is not acknowledged by then fails
-  const jangada::Status sent = producer.TakeFirstFailure();
-  if (!sent.ok()) std::cerr << sent.error().message << "\n";
-  return sent.ok() ? 0 : 1;
+  return producer.Close(120'000) ? 0 : 1;  // the library prints why records have failed
 }
