@@ -35,7 +35,7 @@ class GoExampleTest(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
 
-    def start(self, name: str, program: str, *words: str, nodes: tuple[int, ...] = (1, 2, 3)) -> subprocess.Popen[bytes]:
+    def start(self, name: str, program: str, *words: str, nodes=(1, 2, 3)) -> subprocess.Popen[bytes]:
         addresses = ",".join(map(self.cluster.address, nodes))
         with open(self.folder / f"{name}.out", "wb") as out, open(self.folder / f"{name}.err", "wb") as errors:
             process = subprocess.Popen([self.folder / "bin" / program, addresses, *words], stdout=out, stderr=errors)
