@@ -189,9 +189,10 @@ security:
   # Unit: true or false; default: false
   authentication: false
 
-  # Clients may do only what an ACL allows. Needs security.authentication.
+  # Clients may do only what an ACL allows; with false every client may do everything. Needs
+  # security.authentication, and must be set where that is on.
   # Unit: true or false; default: false
-  acls: false
+  # acls: true
 
   # Who may do everything, separated by semicolons; by default the administrator of `jangada cert
   # create`.
@@ -303,8 +304,9 @@ oidc:
   console_url: ""
 
 topics:
-  # Written as retention.ms into each new topic that sets none; -1 keeps records for ever. Existing,
-  # internal, restored and mirrored topics do not get it. The same on all nodes.
+  # Written as retention.ms into each new topic that sets none, and into a topic whose retention.ms
+  # is reset; -1 keeps records for ever. Otherwise existing, internal, restored and mirrored topics
+  # do not get it. The same on all nodes.
   # Unit: ms; default: none
   default_retention_ms: ""
 

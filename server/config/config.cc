@@ -53,14 +53,14 @@ size_t EditDistance(const std::string& from, const std::string& to) {
 /// A Config while it is read.
 struct Draft {
   Config& config;
-  bool predates_security = true;  // by the options that were set so far
+  bool acls_are_written = false;
 };
 
 void SetOption(Draft& draft, const std::string& key, const std::string& text, Problems& problems) {
   const std::string name = key == kSeedNodesAlias ? std::string(kSeedNodesKey) : key;
   for (const Option& option : OptionTable()) {
     if (name != option.key) continue;
-    if (!PredatesSecurity(key)) draft.predates_security = false;
+    if (name == "security.acls") draft.acls_are_written = true;
     if (Status status = SetFromText(option, draft.config, text); !status.ok()) {
       problems.push_back(key + ": " + status.error().message);
     }
@@ -358,7 +358,7 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   CheckListeners(loaded.config, loaded.problems);
   CheckExternalListeners(loaded.config, loaded.problems);
   CheckSeedNodes(loaded.config, loaded.problems);
-  CheckSecurity(loaded.config, draft.predates_security, loaded.problems);
+  CheckSecurity(loaded.config, draft.acls_are_written, loaded.problems);
   CheckOidc(loaded.config, loaded.problems);
   CheckObjectStorage(loaded.config.object_storage, loaded.problems);
   CheckTimes(loaded.config, loaded.problems);

@@ -12,19 +12,6 @@ namespace {
 
 using Problems = std::vector<std::string>;
 
-/// Never grows.
-constexpr std::string_view kKeysBeforeSecurity =
-    " data_dir node.id node.rack cluster.founders cluster.join shards grpc.listen grpc.advertised"
-    " peer.listen peer.advertised http.listen http.advertised kafka.listen kafka.advertised"
-    " kafka.auto_create_topics kafka.default_partitions kafka.default_replicas"
-    " kafka.idle_timeout_ms kafka.max_connections kafka.max_connections_per_address"
-    " kafka.max_request_bytes groups.partitions groups.initial_rebalance_delay_ms"
-    " groups.min_session_timeout_ms groups.max_session_timeout_ms groups.max_members"
-    " groups.offsets_retention_minutes raft.heartbeat_ms raft.election_timeout_ms"
-    " raft.disk_stall_ms raft.max_inflight_bytes raft.max_uncommitted_bytes storage.min_free_bytes"
-    " storage.checkpoint_bytes storage.cache_bytes limits.max_request_bytes metrics.per_partition"
-    " log.level log.file ";
-
 constexpr char kHowToClose[] =
     "make certificates with `jangada cert create` and add the three lines `tls.dir: "
     "/etc/jangada/tls`, `security.authentication: true` and `security.acls: true`, or, on a "
@@ -227,15 +214,20 @@ bool UsesTls(const Config& config) {
          std::ranges::any_of(KafkaListeners(config), is_on, &KafkaListenerConfig::tls);
 }
 
-bool PredatesSecurity(const std::string& key) {
-  return kKeysBeforeSecurity.find(" " + key + " ") != std::string_view::npos;
-}
-
-void CheckSecurity(Config& config, bool predates_security, Problems& problems) {
+void CheckSecurity(Config& config, bool acls_are_written, Problems& problems) {
   CheckFiles(config, problems);
   CheckModes(config, problems);
   CheckNames(config, problems);
-  if (config.allow_anonymous || predates_security) return;
+  // Neither value is a safe default: false makes every user an administrator, and true locks out
+  // the clients of a cluster that has no ACLs.
+  if (config.security.authentication && !acls_are_written) {
+    problems.emplace_back(
+        "security.acls: must be set, because security.authentication is on. With `security.acls: "
+        "true` clients may do only what an ACL allows. With false every client that authenticates "
+        "may do everything, including setting other users' passwords; a node that has run without "
+        "the option ran that way.");
+  }
+  if (config.allow_anonymous) return;
   if (std::string open = OpenPortSentence(config); !open.empty())
     problems.push_back(std::move(open));
 }
@@ -246,8 +238,10 @@ std::vector<std::string> SecurityWarnings(const Config& config) {
     warnings.push_back(
         std::string("allow_anonymous: true, so anyone who reaches this node may ") +
         (config.security.acls ? "act as User:ANONYMOUS." : "read, write and delete everything."));
-  } else if (std::string open = OpenPortSentence(config); !open.empty()) {
-    warnings.push_back(std::move(open));
+  } else if (config.security.authentication && !config.security.acls) {
+    warnings.emplace_back(
+        "security.acls: false, so every client that authenticates may do everything, including "
+        "setting other users' passwords.");
   }
   if (PeerTls(config).mode == TlsMode::kTransition) {
     warnings.push_back(

@@ -38,10 +38,8 @@ bool UsesTls(const Config& config);
 
 // For the loader.
 
-/// Whether the releases without TLS and users knew the option. A configuration that sets no other
-/// may be open to the network, with a warning: an upgrade must not stop a node.
-bool PredatesSecurity(const std::string& key);
-void CheckSecurity(Config& config, bool predates_security, std::vector<std::string>& problems);
+/// `acls_are_written`: the file, a variable or a setting gave security.acls a value.
+void CheckSecurity(Config& config, bool acls_are_written, std::vector<std::string>& problems);
 std::vector<std::string> SecurityWarnings(const Config& config);
 
 }  // namespace jangada::server

@@ -57,7 +57,8 @@ std::vector<Option> SecurityRows() {
        "Clients must authenticate, by password or by certificate. Needs the node's certificate.",
        FIELD(security.authentication)},
       {"security.acls", "true or false",
-       "Clients may do only what an ACL allows. Needs security.authentication.",
+       "Clients may do only what an ACL allows; with false every client may do everything. Needs "
+       "security.authentication, and must be set where that is on.",
        FIELD(security.acls)},
       {"security.super_users", "list of principals",
        "Who may do everything, separated by semicolons; by default the administrator of `jangada "

@@ -177,7 +177,8 @@ class Jangada:
         self.conditions = conditions
         self.certificates = folder / "certificates"
         self.links = SlowLinks()
-        self.cluster = (ClosedCluster(folder, security=["security.authentication=true"]) if conditions.tls
+        self.cluster = (ClosedCluster(folder, security=["security.authentication=true", "security.acls=false"])
+                        if conditions.tls
                         else Cluster(folder, offset=offset))
         self.cluster.programs = programs
         self.logs = logs

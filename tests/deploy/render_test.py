@@ -57,6 +57,7 @@ class RenderTest(unittest.TestCase):
                 ({**OPEN, "config": {"node": {"id": 1}}}, "sets node.id itself"),
                 ({**OPEN, "config": {"tls.http_mode": True}}, "Write required"),
                 ({**OPEN, "config": {"kafka.listen": 9092}}, "kafka.listen as host:port"),
+                ({**OPEN, "config": {"security.authentication": True}}, "add security.acls"),
                 ({**OPEN, "image": {"tag": 1.10}}, "put it in quotes"),
                 ({**OPEN, "image": {"digest": "abc"}}, "digest"),
                 ({**OPEN, "extraEnv": [{"name": "JANGADA_SET_NODE_ID", "value": "1"}]}, "sets node.id itself"),

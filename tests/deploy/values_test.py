@@ -43,6 +43,14 @@ class ValuesTest(unittest.TestCase):
             now["StatefulSet", "jangada"]["metadata"].pop("annotations", None)
             self.assertEqual(without_addresses(now), without_addresses(render(values, chart=support.RELEASED_CHART)))
 
+    def test_every_release_with_authentication_has_chosen_its_acls(self) -> None:
+        transition = {**OPEN, "tls": {"secret": "tls"}, "config": {"security.authentication": True}}
+        for values, acls in [(CLOSED, True), ({**CLOSED, "config": {"security.acls": False}}, False),
+                             ({**transition, "config": {"security": {"authentication": True, "acls": False}}}, False),
+                             ({**transition, "extraEnv": [{"name": "JANGADA_SET_SECURITY_ACLS", "value": "true"}]},
+                              None)]:
+            self.assertEqual(options(render(values)).get("security.acls"), acls)
+
     def test_every_port_listens_on_both_families(self) -> None:
         data = json.dumps(render(EVERYTHING)["ConfigMap", "jangada"]["data"])
         self.assertEqual(set(re.findall(r"\[::\]:(\d+)", data)), {"6092", "7092", "8092", "9092", "9094"})

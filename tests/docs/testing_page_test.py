@@ -53,7 +53,7 @@ class FixtureTest(unittest.TestCase):
         code, printed = self.pytest(IMPORTS + """
 outer = os.environ["JANGADA_BOOTSTRAP"]
 plain = cluster_fixture()
-secured = cluster_fixture("--set", "security.authentication=true", scope="function")
+secured = cluster_fixture("--set", "security.authentication=true", "--set", "security.acls=true", scope="function")
 def test_secured(plain, secured):
     assert os.environ["JANGADA_BOOTSTRAP"] == secured.grpc != outer
     with jangada.Client() as client:

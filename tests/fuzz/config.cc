@@ -6,7 +6,6 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "server/config/security_config.h"
 #include "tests/fuzz/target.h"
 
 namespace jangada::fuzz {
@@ -28,10 +27,8 @@ void Run(std::string_view bytes) {
   }
   const std::string yaml = std::move(parts.front());
   parts.erase(parts.begin());
-  server::LoadedConfig loaded = server::ParseConfig(yaml, "input", parts);
+  const server::LoadedConfig loaded = server::ParseConfig(yaml, "input", parts);
   if (!loaded.ok()) return;
-  // Written out in full, an old configuration is a new one, and must say that it is open.
-  if (!server::SecurityWarnings(loaded.config).empty()) loaded.config.allow_anonymous = true;
   const std::string text = server::ConfigToText(loaded.config);
   std::vector<std::string> settings;
   for (const server::ConfigOption& option : server::DescribeConfig(loaded.config)) {
@@ -51,7 +48,8 @@ std::vector<std::string> Seeds() {
   return {all,
           server::ConfigToText({}),
           settings,
-          "tls.dir: t\nsecurity: {authentication: on, super_users: ['User:CN=a,O=b', User:c]}\n"
+          "tls.dir: t\nsecurity.acls: off\n"
+          "security: {authentication: on, super_users: ['User:CN=a,O=b', User:c]}\n"
           "kafka.listeners: [{name: a, listen: h:1, advertised: i:2, protocol: SSL}, SSL://h:3]\n",
           "kafka: {listen: '[::1]:9092', advertised: h:1}\nlog: {level: debug}\n",
           "cluster:\n  founders:\n    - {id: 1, address: a:1}\n    - {id: 2, address: b:2}\n"};

@@ -1,13 +1,15 @@
 """`jangada user` and `jangada acl` on real nodes: mistakes, the audit log, restarts and lost disks."""
 
 import json
+import subprocess
+import unittest
 from typing import Any
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 # isort: split
 from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
-from tests.fixture.local_cluster import listens
+from tests.fixture.local_cluster import BIN, PORTS, listens
 
 
 class OpenNodeTest(ClusterCase):
@@ -76,6 +78,23 @@ class NoMajorityTest(ClusterCase):
         for words in (("acl", "allow", "a", "--topic", "t", "--producer"), ("acl", "delete", "a")):
             self.refused(4, "has no leader now: nothing was changed", *words, "--timeout", "2")
         self.refused(4, "start it, or see `jangada cluster status`", "cluster", "config", "--node", "2")
+
+
+class RefusedStartTest(unittest.TestCase):
+    def test_a_node_that_would_be_open_by_default_stops_before_it_touches_its_data(self) -> None:
+        cluster = ClosedCluster(nodes=1)
+        self.addCleanup(cluster.__exit__)
+        node = cluster.members[1]
+        own = [f"data_dir={node.data}", *(f"{listener}.listen={node.address(listener)}" for listener in PORTS)]
+        secured = [f"tls.dir={cluster.tls_dir(1)}", "security.authentication=true"]
+        for sentence, settings in {"is open to other machines": ["grpc.listen=192.0.2.1:7092"],
+                                   "security.acls: must be set": secured}.items():
+            with self.subTest(sentence):
+                words = [f"--set={one}" for one in (*own, *settings)]
+                ran = subprocess.run([BIN / "jangada-server", *words], capture_output=True, text=True,
+                                     timeout=PATIENCE, check=False)
+                self.assertIn(sentence, ran.stderr)
+                self.assertEqual((ran.returncode, node.data.exists()), (1, False))
 
 
 class ClosedClusterTest(ClusterCase):

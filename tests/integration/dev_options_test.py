@@ -49,6 +49,7 @@ class OptionsTest(unittest.TestCase):
                     ["the option is kafka.default_partitions", "the option is topics.default_retention_ms"],
                 "--set topics.default_retention_ms=-2": ["-1 or more"],
                 "--set security.acls=true": ["needs `security.authentication: true`"],
+                "--set security.authentication=true": ["security.acls: must be set"],
                 "--set shards": ["key=value"],
                 "--nodes 2 --kafka-port 65535": ["above 65535"],
                 "--nodes 2 --kafka-port 20001 --grpc-port 20000": ["overlap"]}.items():
@@ -96,7 +97,8 @@ class UsersTest(unittest.TestCase):
 
     def test_the_printed_variables_serve_a_shell(self) -> None:
         with tempfile.TemporaryDirectory(prefix="it's a $name") as temporary:
-            with subprocess.Popen([BIN / "jangada", "dev", "--set", "security.authentication=true"], text=True,
+            with subprocess.Popen([BIN / "jangada", "dev", "--set", "security.authentication=true",
+                                   "--set", "security.acls=false"], text=True,
                                   env={**os.environ, "TMPDIR": temporary}, stdout=subprocess.PIPE) as run:
                 try:
                     assert run.stdout

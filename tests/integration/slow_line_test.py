@@ -43,7 +43,7 @@ class SlowLineTest(unittest.TestCase):
         self.nodes = {node: Node(node, self.folder / str(node), self.network.address(node)) for node in NODES}
         for number, node in self.nodes.items():
             self.addCleanup(node.kill)
-            node.start(self.nodes.values(), within=self.network.inside(number))
+            node.start(self.nodes.values(), ["allow_anonymous=true"], within=self.network.inside(number))
         self.do("wait", "--ready", "--timeout", "60s")
         self.do("topic", "create", TOPIC, *(word for nodes in ASSIGNMENTS for word in ("--assignment", nodes)))
         self.do("wait", "--caught-up", "--timeout", "60s")

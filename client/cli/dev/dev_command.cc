@@ -237,7 +237,7 @@ Command DevRow() {
       .examples =
           {{"One node, until Ctrl-C", "jangada dev"},
            {"Tests that need a fixed port and users",
-            "jangada dev --kafka-port 9092 --set security.authentication=true -- ./test.sh"},
+            "jangada dev --set security.authentication=true --set security.acls=true -- ./test.sh"},
            {"Tests against a cluster that keeps failing",
             "jangada dev --nodes 3 --faults all -- pytest"}},
       .json =

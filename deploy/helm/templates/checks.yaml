@@ -35,6 +35,16 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- /* The nodes would not start, so an upgrade must fail before it replaces a pod. */ -}}
+{{- $options := include "jangada.options" . | fromYaml -}}
+{{- $authenticates := has (get $options "security.authentication" | toString | trim | lower) (list "true" "yes" "on") -}}
+{{- $chosen := hasKey $options "security.acls" -}}
+{{- range .Values.extraEnv -}}
+{{- $chosen = or $chosen (eq (trimSuffix "_FILE" .name) "JANGADA_SET_SECURITY_ACLS") -}}
+{{- end -}}
+{{- if and $authenticates (not $chosen) -}}
+{{- fail "config has security.authentication: add security.acls. With true, clients may do only what an ACL allows. With false they may do everything, as in a release that has run without it." -}}
+{{- end -}}
 {{- if not (or (kindIs "string" .Values.image.tag) (kindIs "invalid" .Values.image.tag)) -}}
 {{- fail "image.tag was read as a number, which may drop digits: put it in quotes, or use --set-string." -}}
 {{- end -}}

@@ -51,6 +51,12 @@ void Flatten(const YAML::Node& node, const std::string& key,
   }
 }
 
+/// The file has security.acls only as a comment, so that no copy of it makes that choice unasked.
+std::string WithAclsAtTheirDefault(std::string file) {
+  const std::string comment = "# acls: true";
+  return file.replace(file.find(comment), comment.size(), "acls: false");
+}
+
 /// The comment lines right above the line that gives `key` its value.
 std::string CommentAbove(const std::string& file, const std::string& key) {
   std::istringstream lines(file);
@@ -82,7 +88,7 @@ TEST(ConfigTest, WithoutAnyConfigItIsAOneNodeCluster) {
 
 TEST(ConfigTest, DeployFileListsEveryOptionAtItsDefault) {
   std::map<std::string, std::string> written;
-  Flatten(YAML::Load(ReadDeployFile()), "", written);
+  Flatten(YAML::Load(WithAclsAtTheirDefault(ReadDeployFile())), "", written);
   std::map<std::string, std::string> defaults;
   for (const ConfigOption& option : ConfigOptions()) defaults[option.key] = option.default_value;
   EXPECT_EQ(written, defaults);
@@ -94,8 +100,14 @@ TEST(ConfigTest, DeployFileIsAGoodConfig) {
   EXPECT_EQ(ConfigToText(loaded.config), ConfigToText(LoadConfig(std::nullopt, {}).config));
 }
 
+TEST(ConfigTest, DeployFileLeavesTheChoiceOfAclsOpen) {
+  const std::vector<std::string> secured = {"tls.dir=tls", "security.authentication=true"};
+  EXPECT_THAT(LoadConfig(JANGADA_SOURCE_DIR "/deploy/jangada.yaml", secured).problems,
+              ElementsAre(StartsWith("security.acls: must be set")));
+}
+
 TEST(ConfigTest, DeployFileStatesUnitAndDefaultOfEveryOption) {
-  const std::string file = ReadDeployFile();
+  const std::string file = WithAclsAtTheirDefault(ReadDeployFile());
   for (const ConfigOption& option : ConfigOptions()) {
     const std::string comment = CommentAbove(file, option.key);
     const std::string value = option.default_value.empty() ? "none" : option.default_value;
@@ -267,6 +279,7 @@ TEST(ConfigTest, SeedNodesWithoutThisNodeAreRefusedUnlessJoining) {
 
 TEST(ConfigTest, ADoorThatNoOtherMachineReachesIsWarnedOfWhereNodesAreOnSeveral) {
   const auto warnings = [](std::vector<std::string> settings) {
+    settings.emplace_back("allow_anonymous=true");
     const LoadedConfig loaded = FromSettings(settings);
     EXPECT_THAT(loaded.problems, IsEmpty());
     return ConfigWarnings(loaded.config);
@@ -313,10 +326,12 @@ TEST(ConfigTest, SamePortTwiceIsRefused) {
 }
 
 TEST(ConfigTest, WildcardListenerNeedsAnAdvertisedAddress) {
-  EXPECT_THAT(FromSettings({"grpc.listen=0.0.0.0:7092"}).problems,
+  EXPECT_THAT(FromSettings({"grpc.listen=0.0.0.0:7092", "allow_anonymous=true"}).problems,
               ElementsAre(StartsWith("grpc.advertised: must be set")));
-  EXPECT_THAT(FromSettings({"grpc.listen=0.0.0.0:7092", "grpc.advertised=box:7092"}).problems,
-              IsEmpty());
+  EXPECT_THAT(
+      FromSettings({"grpc.listen=0.0.0.0:7092", "grpc.advertised=box:7092", "allow_anonymous=true"})
+          .problems,
+      IsEmpty());
 }
 
 TEST(ConfigTest, EveryAddressIsNoneThatOthersCanBeTold) {
@@ -326,7 +341,7 @@ TEST(ConfigTest, EveryAddressIsNoneThatOthersCanBeTold) {
 
 TEST(ConfigTest, KafkaClientsAreToldTheHostThatPeersUseUnlessAnotherIsNamed) {
   const std::vector<std::string> settings = {"peer.listen=0.0.0.0:6092", "peer.advertised=box:6092",
-                                             "kafka.listen=0.0.0.0:9095"};
+                                             "kafka.listen=0.0.0.0:9095", "allow_anonymous=true"};
   const LoadedConfig loaded = FromSettings(settings);
   EXPECT_THAT(loaded.problems, IsEmpty());
   EXPECT_EQ(loaded.config.kafka.advertised->ToString(), "box:9095");

@@ -29,20 +29,29 @@ TEST(SecurityConfigTest, LoopbackNeedsNothing) {
   EXPECT_THAT(SecurityWarnings(config), IsEmpty());
 }
 
-TEST(SecurityConfigTest, AnOpenPortIsRefusedInANewConfigurationAndWarnedOfInAnOldOne) {
+TEST(SecurityConfigTest, AnOpenPortIsRefusedUnlessItIsAllowed) {
   for (const std::string port : {"grpc", "kafka", "peer", "http"}) {
     const std::string open = port + ".listen: 127.node.test:1\n";
     ExpectRefused(
-        open + "console.enabled: true",
+        open,
         "`tls.dir: /etc/jangada/tls`, `security.authentication: true` and `security.acls: true`");
     ExpectRefused(open + "tls.dir: tls", port + ".listen: 127.node.test:1 is open");
-    EXPECT_THAT(SecurityWarnings(Accepted(open)), ElementsAre(HasSubstr("is open")));
     EXPECT_THAT(SecurityWarnings(Accepted(open + "allow_anonymous: true")),
                 ElementsAre(HasSubstr("allow_anonymous: true, so")));
     EXPECT_THAT(SecurityWarnings(Accepted(open + kClosed)), IsEmpty());
   }
   ExpectRefused("kafka.listeners: PLAINTEXT://node.test:1", "is open");
   ExpectRefused(kClosed + "tls.mode: transition\npeer.listen: node.test:1", "can act as a node");
+}
+
+TEST(SecurityConfigTest, AuthenticationNeedsAChoiceOfAcls) {
+  const std::string yaml = "tls.dir: tls\nsecurity.authentication: true\n";
+  ExpectRefused(yaml, "security.acls: must be set");
+  ExpectRefused(yaml + "allow_anonymous: true", "security.acls: must be set");
+  ExpectRefused(yaml + "security.acls: ''", "neither true nor false");
+  EXPECT_THAT(SecurityWarnings(Accepted(yaml + "security: {acls: false}")),
+              ElementsAre(HasSubstr("every client that authenticates may do everything")));
+  EXPECT_THAT(ParseConfig(yaml, "test.yaml", {"security.acls=false"}).problems, IsEmpty());
 }
 
 TEST(SecurityConfigTest, SubjectsThatFitEverybodyOrNobodyAreWarnedOf) {
@@ -92,7 +101,7 @@ kafka.listeners:
 }
 
 TEST(SecurityConfigTest, EachMistakeGetsOneSentence) {
-  ExpectRefused("security.authentication: true", "tls.dir: must be set");
+  ExpectRefused("security: {authentication: true, acls: true}", "tls.dir: must be set");
   ExpectRefused("kafka.protocol: SSL", "tls.dir: must be set");
   ExpectRefused("tls: {certificate_file: a, ca_file: b}", "tls.key_file: must be set");
   ExpectRefused("security.acls: true", "needs `security.authentication");
