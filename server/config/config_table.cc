@@ -130,8 +130,9 @@ std::vector<Option> KafkaRows() {
 std::vector<Option> TopicsRows() {
   return {
       {"topics.default_retention_ms", "ms",
-       "Written as retention.ms into each new topic that sets none; -1 keeps records for ever. "
-       "Existing, internal, restored and mirrored topics do not get it. The same on all nodes.",
+       "Written as retention.ms into each new topic that sets none, and into a topic whose "
+       "retention.ms is reset; -1 keeps records for ever. Otherwise existing, internal, restored "
+       "and mirrored topics do not get it. The same on all nodes.",
        FIELD(topics.default_retention_ms), -1, kMaxInt},
   };
 }

@@ -317,7 +317,23 @@ void Controller::CreatePartitions(NewPartitions request, Callback<Status> done) 
 void Controller::AlterTopicConfigs(std::string topic,
                                    std::map<std::string, std::optional<std::string>> changes,
                                    Callback<Status> done) {
-  Submit(request::AlterTopicConfigs{{}, std::move(topic), std::move(changes)}, std::move(done));
+  const auto retention = changes.find("retention.ms");
+  const bool resets_retention =
+      retention != changes.end() && !retention->second && !IsInternalTopic(topic);
+  request::AlterTopicConfigs asked{{}, std::move(topic), std::move(changes)};
+  if (!resets_retention) return Submit(std::move(asked), std::move(done));
+  // The default is applied here, as for a new topic. A node that is starting or lags may not know
+  // it yet, and the built-in seven days could then delete records.
+  auto submit = [self = impl_.get(), asked = std::move(asked),
+                 done = std::move(done)](const Status& current) mutable {
+    if (!current.ok()) return done(current);
+    if (const std::optional<int64_t> retention_ms = self->context.host.DefaultRetentionMs()) {
+      asked.changes["retention.ms"] = std::to_string(*retention_ms);
+    }
+    self->SubmitAndShow(std::move(asked), self->options.default_timeout_us, nullptr, nullptr,
+                        std::move(done));
+  };
+  AwaitCurrentMetadata(impl_->options.default_timeout_us, std::move(submit));
 }
 
 void Controller::InitProducer(Callback<Result<ProducerIdentity>> done) {

@@ -337,11 +337,12 @@ Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::strin
       replication_factor);
 }
 
+// These three do not use running_config(): a node may lead the controller, or change a topic,
+// before it is current.
 std::optional<int64_t> NodeServices::DefaultRetentionMs() const {
-  return running_config()->topics.default_retention_ms;
+  return RunningConfig(config_, metadata_.Get()->cluster_configs).topics.default_retention_ms;
 }
 
-// These two do not use running_config(): a node may lead the controller before it is current.
 TrashPolicy NodeServices::CurrentTrashPolicy() const {
   const RunningConfig config(config_, metadata_.Get()->cluster_configs);
   const Executor& executor = replicas_->controller_host().shard();

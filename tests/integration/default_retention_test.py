@@ -1,10 +1,13 @@
 """The option topics.default_retention_ms on real nodes, and what a node tells Kafka's clients of its settings."""
 
 import confluent_kafka
-from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
+from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.integration.cli_harness import Cli
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 from tests.mirror.mirroring import Mirror, write_properties
+from tests.server.console.console_client import Client
 
 
 class DefaultRetentionTest(ClusterCase):
@@ -36,6 +39,49 @@ class DefaultRetentionTest(ClusterCase):
         self.do("config", "unset", "topics.default_retention_ms")
         self.do("topic", "create", "later")
         self.assertEqual((self.retention("later"), self.retention("by-grpc")), (None, "-1"))
+
+    def test_a_reset_leads_to_it_through_every_api(self) -> None:
+        self.cluster = self.enterContext(new_cluster(1))
+        self.do("config", "set", "topics.default_retention_ms=-1")
+        admin = AdminClient({"bootstrap.servers": self.cluster.addresses("kafka")})
+        topic = ConfigResource("topic", "events")
+        deletion = ConfigEntry("retention.ms", None, incremental_operation=AlterConfigOpType.DELETE)
+        resets = {
+            "AlterConfigs": lambda: admin.alter_configs(
+                [ConfigResource("topic", "events", {"max.message.bytes": "2000000"})])[topic].result(PATIENCE),
+            "IncrementalAlterConfigs": lambda: admin.incremental_alter_configs(
+                [ConfigResource("topic", "events", incremental_configs=[deletion])])[topic].result(PATIENCE),
+            "gRPC": lambda: Client(self.cluster.port("http")).call("Admin/AlterTopicConfigs", topic="events",
+                                                                   reset=["retention.ms"]),
+            "command line": lambda: self.do("topic", "alter", "events", "--reset", "retention.ms")}
+        self.do("topic", "create", "events")
+        for api, reset in resets.items():
+            with self.subTest(api):
+                self.do("topic", "alter", "events", "--set", "retention.ms=5000")
+                reset()
+                self.assertEqual(self.retention("events"), "-1")
+        self.do("topic", "alter", "events", "--set", "retention.ms=5000")
+        described = admin.describe_configs([topic])[topic].result(PATIENCE)["retention.ms"]
+        self.assertEqual((described.value, described.synonyms["log.retention.ms"].value), ("5000", "-1"))
+        self.do("config", "unset", "topics.default_retention_ms")
+        resets["gRPC"]()
+        self.assertIsNone(self.retention("events"))
+
+    def test_the_question_before_a_reset_goes_by_it(self) -> None:
+        cluster = self.cluster = self.enterContext(ClosedCluster(nodes=1))
+        cluster.run("topic", "create", "events", "--set", "retention.ms=30d")
+        cluster.run("produce", "events", "--value", "record")
+        owner = cluster.user("owner")
+        cluster.allow(owner, "--topic", "events", "--operation", "all")
+
+        def answer_no(who: Identity) -> str:
+            words = [*who.options(), "topic", "alter", "events", "--reset", "retention.ms"]
+            return str(Cli(cluster.address(1)).on_a_terminal(*words, typed=b"n\n").out)
+        cluster.run("config", "set", "topics.default_retention_ms=7")
+        self.assertIn("the last 7ms, and delete about 1 of its 1 record", answer_no(cluster.admin))
+        self.assertIn("cannot read topics.default_retention_ms", answer_no(owner))
+        cluster.run("config", "set", "topics.default_retention_ms=-1")
+        self.assertIn("back to its default", answer_no(cluster.admin))
 
     def test_a_mirrored_topic_does_not_get_it(self) -> None:
         source = self.enterContext(new_cluster(1))

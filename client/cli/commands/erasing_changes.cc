@@ -8,6 +8,7 @@
 #include "client/admin/cluster_config.h"
 #include "client/admin/maintenance.h"
 #include "client/admin/trash.h"
+#include "client/cli/input/internal_topics.h"
 #include "client/cli/input/retention.h"
 #include "client/cli/parser/values.h"
 
@@ -191,6 +192,30 @@ Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                                                 Counted(loss->of, "record");
   return Confirm(context, "let " + topic + " keep only " + LimitsText(*limits) + ", and delete " +
                               how_many + " permanently?");
+}
+
+Result<ConfigChanges> ResolveRetentionReset(const Context& context, const std::string& topic,
+                                            ConfigChanges changes) {
+  const std::string key = "retention.ms";
+  if (!MayAsk(context) || std::ranges::count(changes.reset, key) == 0 ||
+      changes.set.contains(key) || IsInternalTopic(topic)) {
+    return changes;
+  }
+  const Result<ConfigView> config = context.client.DescribeConfig(0, CountTimeoutMs(context));
+  if (!config.ok()) {
+    const std::string records = ItsRecords(context, topic);
+    if (records == "its 0 records") return changes;
+    TRY(Confirm(context, "cannot read topics.default_retention_ms, which " + topic +
+                             " gets if it is set, and which may delete " + records +
+                             " permanently; go on?"));
+    return changes;
+  }
+  for (const ConfigView::Option& option : config->options) {
+    if (option.key != "topics.default_retention_ms" || option.value.empty()) continue;
+    std::erase(changes.reset, key);
+    changes.set[key] = option.value;
+  }
+  return changes;
 }
 
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes) {

@@ -16,6 +16,12 @@ Status ConfirmCompaction(const Context& context, const std::string& topic);
 Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                            const ConfigChanges& changes);
 
+/// `changes` with the value of topics.default_retention_ms in place of a reset of retention.ms, so
+/// that ConfirmTopicChanges asks about what will happen. Asks itself if the caller cannot read that
+/// option. The same error.
+Result<ConfigChanges> ResolveRetentionReset(const Context& context, const std::string& topic,
+                                            ConfigChanges changes);
+
 /// Options that erase topics in the trash, or the offsets of groups. The same error.
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes);
 

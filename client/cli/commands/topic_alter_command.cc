@@ -103,8 +103,9 @@ Status AlterOne(const Context& context, const AlterOptions& options) {
   TRY_ASSIGN(const ReplicaChange replica_change, PrepareNumbers(context, options, changes));
   Words done;
   if (!changes.set.empty() || !changes.reset.empty()) {
-    TRY(ConfirmTopicChanges(context, name, changes));
-    TRY(context.client.AlterTopicConfigs(name, changes, context.timeout_ms));
+    TRY_ASSIGN(const ConfigChanges resolved, ResolveRetentionReset(context, name, changes));
+    TRY(ConfirmTopicChanges(context, name, resolved));
+    TRY(context.client.AlterTopicConfigs(name, resolved, context.timeout_ms));
     for (const auto& [key, value] : changes.set) done.push_back(key + "=" + value);
     for (const std::string& key : changes.reset) done.push_back(key + " back to its default");
   }

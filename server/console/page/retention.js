@@ -40,11 +40,23 @@ function startsCompaction({ compacted, awaits_compaction: awaits, configs }, pol
   return !awaits || policy.includes("delete") !== configs["cleanup.policy"].includes("delete");
 }
 
+/** What a reset of retention.ms leads to. Rejects if the user may not read the node's options. */
+async function defaultRetention() {
+  const { options } = await call("Admin/DescribeConfig");
+  return options.find(({ key }) => key === "topics.default_retention_ms")?.value || DEFAULT_RETENTION_MS;
+}
+
 /** A sentence on what is deleted if `key` becomes `value` (empty: its default); undefined where nothing is. */
 export async function lossBy(name, key, value) {
   const [topic] = (await call("Admin/DescribeTopics", { names: [name] })).topics;
   if (topic.configs_hidden && key === "cleanup.policy") {
     return `The retention of ${name} is hidden from you, and may delete its records for good.`;
+  }
+  if (key === "retention.ms" && !value) {
+    return defaultRetention().then(
+      (byDefault) => retentionLoss(topic, key, byDefault),
+      () => `The cluster's default retention cannot be read, and may delete the records of ${name} for good.`,
+    );
   }
   const compaction =
     key === "cleanup.policy" &&

@@ -66,7 +66,7 @@ function changeSetting(topic, setting = {}) {
       !setting.key && input("Setting", "key", { required: true, hint: "The names are Kafka's." }),
       input("Value", "value", {
         value: setting.value,
-        placeholder: setting.byDefault,
+        placeholder: setting.key === "retention.ms" ? "topics.default_retention_ms, or else 7d" : setting.byDefault,
         hint: "Times and sizes take units, such as 7d or 1GiB. Leave it empty for the default.",
       }),
     ],

@@ -132,6 +132,18 @@ void DescribeMirrorState(const MirrorState& mirror, const Resource& asked,
   }
 }
 
+/// The synonym after a topic's own value tells clients what a reset of it leads to.
+void AddDefaultRetention(const HandlerContext& shared, Config* config) {
+  const int64_t retention_ms = shared.default_retention_ms;
+  if (config->name != "retention.ms" || config->is_default || config->synonyms.empty() ||
+      retention_ms == HandlerContext::kNoDefaultRetention) {
+    return;
+  }
+  config->synonyms.insert(
+      config->synonyms.begin() + 1,
+      {"log.retention.ms", std::to_string(retention_ms), ConfigSource::kStaticBroker});
+}
+
 DescribeConfigsResponse::Result Describe(const Call<DescribeConfigsRequest>& call,
                                          const Resource& asked) {
   DescribeConfigsResponse::Result result{.resource_type = asked.type, .resource_name = asked.name};
@@ -162,6 +174,7 @@ DescribeConfigsResponse::Result Describe(const Call<DescribeConfigsRequest>& cal
   for (TopicConfigRow& row : DescribeTopicConfig(topic->configs)) {
     if (IsWanted(asked, row.name)) {
       result.configs.push_back(Describe(std::move(row), call.request));
+      if (!IsInternalTopic(asked.name)) AddDefaultRetention(call.shared(), &result.configs.back());
     }
   }
   DescribeMirrorState(topic->mirror, asked, &result);
