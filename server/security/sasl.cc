@@ -72,20 +72,28 @@ Result<ClientFirst> ReadClientFirst(std::string_view message) {
                      parts[3].substr(2)};
 }
 
+/// Null: the user has none of that mechanism, or it does not count; see VerifyPassword.
+const ScramCredential* AcceptedCredential(const SecurityState& state, std::string_view name,
+                                          ScramMechanism mechanism,
+                                          const std::optional<ScramMechanism>& offered) {
+  const User* user = state.FindUser(name);
+  if (user == nullptr) return nullptr;
+  if (offered && *offered != mechanism && user->Find(*offered) != nullptr) return nullptr;
+  return user->Find(mechanism);
+}
+
 }  // namespace
 
-Status VerifyPassword(const SecurityState& state, std::string_view user, std::string_view password,
-                      const std::optional<ScramMechanism>& offered) {
+Result<ScramCredential> VerifyPassword(const SecurityState& state, std::string_view user,
+                                       std::string_view password,
+                                       const std::optional<ScramMechanism>& offered) {
   // HMAC pads its key with zeros, so a password with zero bytes appended would match.
   if (!CheckPassword(password).ok()) return WrongPassword();
-  const User* known = state.FindUser(user);
-  const ScramCredential* only = offered && known != nullptr ? known->Find(*offered) : nullptr;
   // Kafka's tools can give the two credentials different passwords; either is the user's.
   for (const ScramMechanism mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
     const ScramCredential decoy = DecoyCredential(mechanism, user, state.token_key);
-    const ScramCredential* real = known == nullptr ? nullptr : known->Find(mechanism);
-    if (only != nullptr && real != only) real = nullptr;
-    if (MatchesPassword(real == nullptr ? decoy : *real, password) && real != nullptr) return {};
+    const ScramCredential* real = AcceptedCredential(state, user, mechanism, offered);
+    if (MatchesPassword(real == nullptr ? decoy : *real, password) && real != nullptr) return *real;
   }
   return WrongPassword();
 }
@@ -143,12 +151,17 @@ std::optional<std::string> SaslExchange::AuthenticatedUser() const {
   return stage_ == Stage::kSucceeded ? std::optional(user_) : std::nullopt;
 }
 
+bool SaslExchange::IsValidIn(const SecurityState& state) const {
+  const ScramCredential* now = AcceptedCredential(state, user_, proved_.mechanism, offered_);
+  return now != nullptr && *now == proved_;
+}
+
 Result<std::string> SaslExchange::OnPlain(std::string_view message, const SecurityState& state) {
   const std::vector<std::string_view> parts = Split(message, '\0');
   if (parts.size() != 3) return Malformed("message of SASL PLAIN");
   user_ = parts[1];
   if (!parts[0].empty() && parts[0] != user_) return ActsAsAnother();
-  TRY(VerifyPassword(state, user_, parts[2], offered_));
+  TRY_ASSIGN(proved_, VerifyPassword(state, user_, parts[2], offered_));
   stage_ = Stage::kSucceeded;
   return std::string();
 }
@@ -156,8 +169,7 @@ Result<std::string> SaslExchange::OnPlain(std::string_view message, const Securi
 /// The decoy is computed in both cases, so that they take the same time.
 ScramCredential SaslExchange::CredentialIn(const SecurityState& state) const {
   const ScramCredential decoy = DecoyCredential(mechanism_, user_, state.token_key);
-  const User* user = state.FindUser(user_);
-  const ScramCredential* real = user == nullptr ? nullptr : user->Find(mechanism_);
+  const ScramCredential* real = AcceptedCredential(state, user_, mechanism_, offered_);
   return real == nullptr ? decoy : *real;
 }
 
@@ -191,11 +203,12 @@ Result<std::string> SaslExchange::OnClientFinal(std::string_view message,
   // Looked up again: the user may have been deleted since the first message.
   const ScramCredential credential = CredentialIn(state);
   const std::string signed_text =
-      transcript_ + "," + std::string(message.substr(0, message.rfind(',')));
+      std::exchange(transcript_, {}) + "," + std::string(message.substr(0, message.rfind(',')));
   std::string client_key = Hmac(mechanism_, credential.stored_key, signed_text);
   for (size_t i = 0; i < client_key.size(); ++i) client_key[i] ^= (*proof)[i];
   if (!SecretsEqual(Digest(mechanism_, client_key), credential.stored_key)) return WrongPassword();
   stage_ = Stage::kSucceeded;
+  proved_ = credential;
   return "v=" + Base64(Hmac(mechanism_, credential.server_key, signed_text));
 }
 

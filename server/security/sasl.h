@@ -15,8 +15,10 @@ namespace jangada::server::security {
 
 /// Computes for milliseconds, whether or not there is such a user. kPermissionDenied. If the user
 /// has a credential for `offered`, only that counts: the other is one that nobody keeps current.
-Status VerifyPassword(const SecurityState& state, std::string_view user, std::string_view password,
-                      const std::optional<ScramMechanism>& offered = {});
+/// Returns the credential that the password matches.
+Result<ScramCredential> VerifyPassword(const SecurityState& state, std::string_view user,
+                                       std::string_view password,
+                                       const std::optional<ScramMechanism>& offered = {});
 
 struct BearerMessage {
   std::string token;
@@ -40,6 +42,8 @@ class SaslExchange {
   std::string ClaimedUser(std::string_view message) const;
   /// nullopt until the client has proved it.
   std::optional<std::string> AuthenticatedUser() const;
+  /// Whether `state` still accepts the credential that the client has proved. REQUIRES: it has.
+  bool IsValidIn(const SecurityState& state) const;
 
  private:
   enum class Stage { kPlain, kClientFirst, kClientFinal, kSucceeded, kFailed };
@@ -59,6 +63,7 @@ class SaslExchange {
   std::string server_nonce_;
   std::string gs2_header_;
   std::string transcript_;  // the first two parts of RFC 5802's AuthMessage
+  ScramCredential proved_;  // once the exchange has succeeded
 };
 
 }  // namespace jangada::server::security

@@ -108,6 +108,12 @@ void Security::StepSasl(const Caller& from, std::shared_ptr<SaslExchange> exchan
   impl_->Try<SaslStep>({from, std::move(user), std::move(done)}, std::move(step));
 }
 
+bool Security::IsStillValid(const SaslExchange& exchange) const {
+  return exchange.IsValidIn(*impl_->state.load());
+}
+
+uint64_t Security::generation() const { return impl_->generation; }
+
 void Security::Login(const Caller& from, std::string user, std::string password,
                      Callback<Result<Token>> done) {
   if (user.size() > kMaxUserNameBytes || password.size() > kMaxPasswordBytes) {
@@ -282,7 +288,8 @@ void Security::SetAdmin(SecurityAdmin& admin) { impl_->admin = &admin; }
 void Security::SetDate(std::function<int64_t()> date_ms) { impl_->date_ms = std::move(date_ms); }
 
 void Security::Load(StatePtr state) {
-  impl_->state.store(state ? std::move(state) : std::make_shared<const SecurityState>());
+  if (!state) state = std::make_shared<const SecurityState>();
+  if (impl_->state.exchange(state) != state) ++impl_->generation;
 }
 
 void Security::SetProvidersAllowed(const Status& allowed) {

@@ -97,6 +97,12 @@ class Security {
   /// Answers the client's next message. REQUIRES: the exchange's previous step is done.
   void StepSasl(const Caller& from, std::shared_ptr<SaslExchange> exchange, std::string message,
                 Callback<Result<SaslStep>> done);
+  /// Whether a login by `exchange` still holds: its user exists, and has the same credential.
+  /// REQUIRES: the exchange has succeeded.
+  bool IsStillValid(const SaslExchange& exchange) const;
+  /// Rises when users or ACLs change, so IsStillValid need not be asked again until it does. It is
+  /// above 0 once they are loaded, and takes no lock.
+  uint64_t generation() const;
   /// The token is valid on all nodes until it expires or the user's credentials change.
   void Login(const Caller& from, std::string user, std::string password,
              Callback<Result<Token>> done);

@@ -167,6 +167,7 @@ struct Security::Impl {
 
   std::atomic<StatePtr> state;                                  // nullptr: not loaded
   std::atomic<std::shared_ptr<const Error>> providers_refusal;  // nullptr: they are allowed
+  std::atomic<uint64_t> generation = 0;                         // rises after `state` has changed
   std::atomic<uint64_t> logins = 0;
   std::atomic<uint64_t> failed_logins = 0;
   std::atomic<uint64_t> throttled_logins = 0;

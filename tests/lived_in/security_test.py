@@ -6,6 +6,8 @@ import ssl
 
 from tests.fixture.closed_cluster import CLOSED, TRANSITION, ClosedCluster, Identity
 from tests.fixture.local_cluster import wait_until
+from tests.integration.kafka_listeners_test import receive
+from tests.integration.revoked_login_test import log_in
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.cluster import LivedInCluster
 from tests.lived_in.features.orders import ORDERS
@@ -81,7 +83,13 @@ class SecurityTest(ProcedureCase):
                    "--operation", "all")
         wait_until(lambda: not any(may_read()), PATIENCE, "all nodes to refuse the user")
         by_node = Identity(ca_file=cluster.ca_file, tls_dir=cluster.tls_dir(1))  # as without the administrator's key
+        sockets = (socket.create_connection(("127.0.0.1", cluster.port("kafka", node)), PATIENCE)
+                   for node in cluster.members)
+        connections = [self.enterContext(user.ssl_context().wrap_socket(one, server_hostname="127.0.0.1"))
+                       for one in sockets]
+        self.assertTrue(all(log_in(connection, user) for connection in connections))
         self.assertEqual(cluster.run_as(by_node, "user", "delete", "leaver", "--yes").returncode, 0)
+        self.assertEqual({receive(connection, 1) for connection in connections}, {b""}, "all nodes close them")
 
     def test_close_the_cluster_renew_its_certificates_and_shut_a_user_out(self):
         self.close()

@@ -104,6 +104,11 @@ class SecurityTest(unittest.TestCase):
         refusals = shown("docs/operate/security/access-control.md", "audit.refused.log")
         wait_until(lambda: '"outcome":"denied"' in first.sh(refusals), 60, "the audit log")
 
+        as_admin = "export JANGADA_TLS_DIR=certs/admin\n"
+        first.sh(as_admin + self.block("user create alice-2") + self.block("acl delete alice"))
+        self.assertIn("first payment", first.sh("jangada --tls-ca certs/ca.crt --user alice-2 "
+                                                "--password-file alice-2.password consume payments"))
+
         renew, install = shown("docs/operate/security/tls.md", "cert renew").splitlines()
         first.sh(renew)
         for number, machine in enumerate(machines, 1):
@@ -268,7 +273,8 @@ class TarballTest(unittest.TestCase):
         machine.sh("systemctl start systemd-resolved; grep -q 'hosts:.*resolve' /etc/nsswitch.conf\n"
                    "systemd-run --unit=named --service-type=notify jangada-server --set data_dir=/srv/named "
                    "--set grpc.listen=node.localhost:7093 --set peer.listen=node.localhost:6093 "
-                   "--set kafka.listen=node.localhost:9093 --set http.listen=node.localhost:8093\n"
+                   "--set kafka.listen=node.localhost:9093 --set http.listen=node.localhost:8093 "
+                   "--set allow_anonymous=true\n"
                    "jangada -b node.localhost:7093 produce events --create --value named")
         self.assertEqual(machine.sh("jangada -b node.localhost:7093 consume events"), "named\n")
 

@@ -42,7 +42,8 @@ class SecurityTest(unittest.TestCase):
         self.assertEqual(next(records).value, b"first")
         time.sleep(1.1)  # a token's lifetime
         client.produce("hers", "second")
-        self.cluster.run("user", "set-password", "alice", "--new-password-file", str(self.alice.password_file))
+        self.cluster.run("user", "set-password", "alice", "--new-password-file", str(self.alice.password_file),
+                         "--iterations", "8192")  # new credentials void the tokens
         client.produce("hers", "third")
         self.assertEqual([next(records).value, next(records).value], [b"second", b"third"])
         self.assertRaisesRegex(JangadaError, "group 'readers'", Consumer(client, "readers", "hers").poll, 60)

@@ -367,7 +367,8 @@ class ClosedNodeTest(WorkerCase):
             wait_until(lambda: worker.poll(0.05) or logged.output, WAIT, "the warning")
         cluster.start()
         job, stream = self.take(worker, b"a"), worker._receiver._stream
-        cluster.run("user", "set-password", "alice", "--new-password-file", str(alice.password_file))  # voids tokens
+        cluster.run("user", "set-password", "alice", "--new-password-file", str(alice.password_file),
+                    "--iterations", "8192")  # new credentials void the tokens
         wait_until(lambda: worker._receiver._stream not in (stream, None), WAIT, "a stream with a new token")
         job.ack().result(WAIT)
         self.refused("PERMISSION_DENIED", Worker(client, "others", "jobs").poll)

@@ -18,7 +18,7 @@ constexpr const char* kChangedUserShape = R"({"name": "string", "principal": "st
 struct UserArguments {
   std::string name;
   std::string password_file;
-  NewPassword password;
+  NewPassword password = {.password = {}, .mechanisms = {}, .iterations = 0};  // the node chooses
   bool if_not_exists = false;
 };
 
@@ -114,7 +114,8 @@ std::vector<Option> PasswordOptions(UserArguments* given) {
            .value = "N",
            .target = &given->password.iterations,
            .help = "Rounds of hashing, 4096 to 16384",
-           .at_least = 4'096}};
+           .at_least = 4'096,
+           .default_text = "4096, or as before if the password is the same"}};
 }
 
 Command UserCreateRow() {
@@ -141,7 +142,9 @@ Command SetPasswordRow() {
   const auto given = std::make_shared<UserArguments>();
   return {.name = "set-password",
           .about = "Give a user a new password",
-          .more = "It replaces all of the user's credentials and ends its tokens.",
+          .more =
+              "It replaces all of the user's credentials, and ends its tokens and its Kafka "
+              "connections within seconds. Setting the same password again ends nothing.",
           .arguments = {NameArgument(&given->name)},
           .options = PasswordOptions(given.get()),
           .examples = {{"Asks for the password", "jangada user set-password alice"}},
@@ -155,8 +158,8 @@ Command UserDeleteRow() {
   return {.name = "delete",
           .about = "Delete a user",
           .more =
-              "Its tokens end at once. Its ACLs stay, and so do its Kafka connections until they "
-              "must log in again; `jangada acl delete NAME` takes their rights away.",
+              "Its tokens and its Kafka connections end within seconds. Its ACLs stay until "
+              "`jangada acl delete NAME`.",
           .arguments = {NameArgument(name.get())},
           .examples = {{"Without a question", "jangada user delete alice --yes"}},
           .json = kChangedUserShape,

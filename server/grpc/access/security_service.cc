@@ -71,7 +71,10 @@ void WriteAcls(const std::set<Acl>& acls, AclMessages* out) {
   }
 }
 
-Result<std::vector<security::ScramCredential>> CredentialsOf(const v1::NewPassword& in) {
+/// A credential of `before` that has this password already is kept. A new salt would end the user's
+/// connections and tokens each time that a deployment tool sets the same password again.
+Result<std::vector<security::ScramCredential>> CredentialsOf(const v1::NewPassword& in,
+                                                             const security::User* before) {
   TRY(security::CheckPassword(in.password()));
   std::set<ScramMechanism> mechanisms;
   for (const int number : in.mechanisms()) mechanisms.insert(Narrow<ScramMechanism>(number));
@@ -80,7 +83,12 @@ Result<std::vector<security::ScramCredential>> CredentialsOf(const v1::NewPasswo
   std::vector<security::ScramCredential> credentials;
   for (const ScramMechanism mechanism : mechanisms) {
     TRY(CheckScramParameters(mechanism, iterations));
-    credentials.push_back(CredentialFromPassword(mechanism, in.password(), iterations));
+    const security::ScramCredential* old = before == nullptr ? nullptr : before->Find(mechanism);
+    const bool is_same = old != nullptr &&
+                         (in.iterations() == 0 || in.iterations() == old->iterations) &&
+                         MatchesPassword(*old, in.password());
+    credentials.push_back(is_same ? *old
+                                  : CredentialFromPassword(mechanism, in.password(), iterations));
   }
   return credentials;
 }
@@ -111,7 +119,10 @@ void HashAndAlter(UnaryCall* call, UserChange change, const v1::NewPassword& pas
   // The task has a copy of the caller, because the call may end before AlterUser returns.
   auto task = [call, caller = call->admission().caller(), change = std::move(change),
                &password]() mutable {
-    auto credentials = CredentialsOf(password);
+    const auto state = call->broker().metadata()->security;
+    const bool replaces = change.mode == UserChange::Mode::kReplace;
+    auto credentials =
+        CredentialsOf(password, replaces ? OrEmpty(state).FindUser(change.name) : nullptr);
     if (!credentials.ok()) return call->Fail(credentials.error());
     change.set = *std::move(credentials);
     SecurityOf(call).admin().AlterUser(caller, std::move(change), AnswerTo(call));

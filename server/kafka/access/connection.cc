@@ -69,6 +69,16 @@ bool Connection::must_log_in() const {
   return proof_ == Proof::kNone && login != Login::kNone && login != Login::kTransition;
 }
 
+bool Connection::IsRevoked() {
+  if (password_login_ == nullptr) return false;
+  const security::Security& security = *shared_.options.security;
+  const uint64_t generation = security.generation();
+  if (generation == valid_at_generation_) return false;
+  if (!security.IsStillValid(*password_login_)) return true;
+  valid_at_generation_ = generation;
+  return false;
+}
+
 std::optional<std::string> Connection::Admit(int16_t key) {
   if (state_ == State::kFailed) return "its authentication has failed";
   if (key == ApiVersionsRequest::kKey || key == SaslHandshakeRequest::kKey ||
@@ -83,6 +93,10 @@ std::optional<std::string> Connection::Admit(int16_t key) {
     return Fail(Code::kIllegalSaslState,
                 std::string("the client has not authenticated; give it ") + remedy)
         .text;
+  }
+  if (IsRevoked()) {
+    state_ = State::kFailed;
+    return kLoginRevoked;
   }
   if (expires_us_ && shared_.NowUs() >= *expires_us_) {
     state_ = State::kFailed;
@@ -170,7 +184,8 @@ SaslOutcome Connection::OnStep(Result<security::SaslStep> step) {
   grant_ = std::move(step->grant);
   SetName(Proof::kSasl, std::move(step->principal), false, grant_ ? grant_->groups : nullptr);
   state_ = State::kIdle;
-  exchange_ = nullptr;
+  password_login_ = std::exchange(exchange_, nullptr);
+  valid_at_generation_ = 0;  // the password may have changed since the worker checked it
   const int64_t lifetime_ms = SessionLifetimeMs();
   if (lifetime_ms > 0) expires_us_ = shared_.NowUs() + lifetime_ms * 1000;
   return {.text = std::move(step->reply), .session_lifetime_ms = lifetime_ms};

@@ -1,6 +1,7 @@
 // Connection: who the client of one connection is, and how far its SASL exchange has come. It knows
 // no socket. A name comes from a certificate or from SASL, which wins. A SASL client renews its
 // session by another exchange for the same user and mechanism (KIP-368). Any failure is final.
+// A login by password holds only as long as the user keeps that password.
 //
 // On the connection's thread; listener(), Mute and MutedUs on any.
 #pragma once
@@ -22,6 +23,9 @@ namespace jangada::server::kafka {
 
 /// Of a request from a client that must log in and has not: a SASL message and its header.
 inline constexpr size_t kMaxLoginFrameBytes = 4 * security::kMaxSaslMessageBytes;
+
+/// Why a connection is closed once Connection::IsRevoked.
+inline constexpr const char* kLoginRevoked = "its user was deleted, or has a new password";
 
 struct SaslOutcome {
   Code code = Code::kNone;
@@ -58,6 +62,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// `raw`: the exchange's messages follow as bare frames, as after SaslHandshake v0.
   SaslOutcome BeginSasl(const std::string& mechanism, bool raw);
   void StepSasl(std::string message, Callback<SaslOutcome> done);
+
+  /// The client logged in with a password that is no longer its user's. While no user or ACL
+  /// changes, this only compares two numbers.
+  bool IsRevoked();
 
   /// Only ApiVersions and SASL are served until it has.
   bool must_log_in() const;
@@ -120,7 +128,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool raw_ = false;
   bool began_before_restore_ = false;  // the exchange, so its user may exist by now
   std::string mechanism_;
-  std::shared_ptr<security::SaslExchange> exchange_;
+  std::shared_ptr<security::SaslExchange> exchange_;              // the one under way
+  std::shared_ptr<const security::SaslExchange> password_login_;  // the last that succeeded
+  uint64_t valid_at_generation_ = 0;  // of Security, when that login was last found valid
   bool has_tls_ = false;
   security::oidc::GrantPtr grant_;  // of a provider's token
   std::optional<int64_t> expires_us_;

@@ -147,6 +147,9 @@ void Session::Sweep(int64_t now_us) {
     ForgetUnsent(socket_.native_handle());
     return Close("the peer has vanished");
   }
+  // Only at the second sweep, so that a user who changes its own password gets the answer.
+  const bool is_revoked = connection_->IsRevoked();
+  if (std::exchange(was_revoked_, is_revoked) && is_revoked) return Refuse(kLoginRevoked);
   if (const auto why = TakesSlowly(now_us)) return Close(*why);
   if (const auto why = LogsInSlowly(now_us)) return Refuse(*why);
   if (HoldsBack() && request_bytes_->full()) {

@@ -43,7 +43,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void Close(const std::string& why);
   /// The same where the client did something that its owner should know of.
   void Refuse(const std::string& why);
-  /// Closes if the peer is idle, or too slow. Called about once a second.
+  /// Closes if the peer is idle or too slow, or its login is revoked. Called about once a second.
   void Sweep(int64_t now_us);
 
   const std::string& address() const { return address_; }
@@ -184,6 +184,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool newest_parks_ = false;  // until OnStarted
   bool closed_ = false;
   bool draining_ = false;
+  bool was_revoked_ = false;  // at the last sweep
   size_t writing_bytes_ = 0;  // of the replies that are being written; 0: none
   bool waiting_for_room_ = false;
   int64_t waiting_since_us_ = 0;  // for room

@@ -31,6 +31,8 @@ bool ComesAgain(const Reply& reply) {
 
 void Session::OnReply(uint64_t slot, Reply reply) {
   if (closed_) return;
+  // A fetch that was waiting must not get records that were written after its login was revoked.
+  if (reply.records.bytes() > 0 && connection_->IsRevoked()) reply = Reply{.close = kLoginRevoked};
   Slot& waiting = slots_[slot - first_slot_];
   bytes_ -= waiting.bytes();
   waiting.reply = std::move(reply);

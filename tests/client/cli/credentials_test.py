@@ -162,7 +162,8 @@ class CredentialsTest(unittest.TestCase):
         passes("first\n")
         time.sleep(1.1)  # a token's lifetime
         passes("second\n")
-        cluster.run("user", "set-password", "alice", "--new-password-file", str(alice.password_file))
+        cluster.run("user", "set-password", "alice", "--new-password-file", str(alice.password_file),
+                    "--iterations", "8192")  # new credentials for the same password
         passes("with void tokens\n")
         cluster.stop()
         shutil.copytree(self.cluster.certificates, cluster.certificates, dirs_exist_ok=True)

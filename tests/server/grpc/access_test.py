@@ -270,6 +270,13 @@ class OneNodeTest(AccessCase):
         self.assertEqual(stream.send(produce={"topic": "z-secret", "records": RECORDS}).end(), "UNAUTHENTICATED")
         self.assertEqual(self.admin.call("Log/Fetch", topic="z-secret").high_watermark, 1)
 
+    def test_a_stream_goes_on_when_the_same_password_is_set_again(self) -> None:
+        who, client = self.user("steady", "write:open")
+        stream = client.open("Log/ProduceStream")
+        for _ in range(2):
+            self.assertEqual(stream.send(produce={"topic": "open", "records": RECORDS}).receive().error.code, "")
+            self.cluster.run("user", "set-password", "steady", "--new-password-file", str(who.password_file))
+
     def test_readers_and_members_notice_a_revoked_right_and_a_new_password(self) -> None:
         for status in (DENIED, "UNAUTHENTICATED"):
             who, client = self.user(status, "read:open read:@*")
@@ -331,7 +338,8 @@ class OneNodeTest(AccessCase):
         self.assertEqual(console.send("/api/v1/Admin/DeleteTopic", '{"name": "open"}').status, 403)
         console.call("Admin/CreateTopic", name="noted")
         self.audited("audit.log", "User:viewer", "console", "CreateTopic", "noted")
-        self.cluster.run("user", "set-password", "viewer", "--new-password-file", str(who.password_file))
+        self.cluster.run("user", "set-password", "viewer", "--new-password-file", str(who.password_file),
+                         "--iterations", "8192")
         self.assertEqual(console.topics(), ["open"], "its token is void, but its password is right")
         self.admin.call("Security/DeleteUser", name="viewer")
         self.assertEqual(console.send("/api/v1/Admin/ListTopics", "{}").status, 401)
