@@ -45,10 +45,11 @@ class ValuesTest(unittest.TestCase):
 
     def test_every_release_with_authentication_has_chosen_its_acls(self) -> None:
         transition = {**OPEN, "tls": {"secret": "tls"}, "config": {"security.authentication": True}}
-        for values, acls in [(CLOSED, True), ({**CLOSED, "config": {"security.acls": False}}, False),
-                             ({**transition, "config": {"security": {"authentication": True, "acls": False}}}, False),
-                             ({**transition, "extraEnv": [{"name": "JANGADA_SET_SECURITY_ACLS", "value": "true"}]},
-                              None)]:
+        cases: list[tuple[dict[str, Any], bool | None]] = [
+            (CLOSED, True), ({**CLOSED, "config": {"security.acls": False}}, False),
+            ({**transition, "config": {"security": {"authentication": True, "acls": False}}}, False),
+            ({**transition, "extraEnv": [{"name": "JANGADA_SET_SECURITY_ACLS", "value": "true"}]}, None)]
+        for values, acls in cases:
             self.assertEqual(options(render(values)).get("security.acls"), acls)
 
     def test_every_port_listens_on_both_families(self) -> None:
