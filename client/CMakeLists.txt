@@ -72,7 +72,7 @@ jangada_library(jangada_cli COLD
     cli/output/transaction_json.cc cli/parser/arguments.cc cli/parser/command.cc cli/parser/completion.cc cli/parser/help.cc
     cli/parser/manual.cc cli/parser/suggest.cc cli/parser/values.cc cli/recover/recover_act.cc cli/recover/recover_check.cc
     cli/recover/recover_file.cc cli/recover/recover_group.cc cli/recover/recover_losses.cc cli/recover/recover_plan.cc
-    cli/recover/recover_survey.cc cli/settings/password.cc
+    cli/recover/recover_backup.cc cli/recover/recover_survey.cc cli/settings/password.cc
     cli/settings/profile.cc cli/settings/security_settings.cc cli/settings/token_settings.cc cli/status/catch_up_watch.cc
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_cluster jangada_commit jangada_oauth jangada_proto nlohmann_json::nlohmann_json yaml-cpp)

@@ -3,6 +3,7 @@
 #include <grpc/support/time.h>
 
 #include "client/core.h"
+#include "client/waits.h"
 
 namespace jangada::client {
 
@@ -48,6 +49,13 @@ Status RecoveryCalls::GiveUpLost(const std::string& address, const v1::GiveUpLos
 Status RecoveryCalls::PlaceReplicas(const std::string& address,
                                     const v1::PlaceReplicasRequest& request, int64_t timeout_ms) {
   return channels_.Call<v1::PlaceReplicasResponse>({address, timeout_ms}, request).status();
+}
+
+Result<v1::RestorePlan> RecoveryCalls::PlanRestore(const std::string& address,
+                                                   const v1::PlanRestoreRequest& request,
+                                                   int64_t timeout_ms) {
+  TRY_ASSIGN(auto plan, channels_.Call<v1::RestorePlan>({address, BoundedMs(timeout_ms)}, request));
+  return plan;
 }
 
 }  // namespace jangada::client

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "jangada/client.h"
+#include "jangada/v1/backup.pb.h"
 #include "jangada/v1/recovery.pb.h"
 
 namespace jangada::client {
@@ -33,6 +34,9 @@ class RecoveryCalls {
                     int64_t timeout_ms);
   Status PlaceReplicas(const std::string& address, const v1::PlaceReplicasRequest& request,
                        int64_t timeout_ms);
+  /// Of the service Backup: what the bucket holds. It needs no majority either.
+  Result<v1::RestorePlan> PlanRestore(const std::string& address,
+                                      const v1::PlanRestoreRequest& request, int64_t timeout_ms);
 
  private:
   Channels& channels_;

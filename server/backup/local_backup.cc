@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <type_traits>
 #include <utility>
 
 #include "base/gather.h"
@@ -20,6 +21,8 @@ constexpr int64_t kReportTimeoutUs = 1'200'000;
 constexpr int64_t kCommitsTimeoutUs = 3'000'000;
 /// During a restore.
 constexpr int64_t kShortTickUs = 200'000;
+
+Error StillStarting() { return {ErrorCode::kUnavailable, "this node is still starting"}; }
 
 v1::NodeBackup BareReport(NodeId node, const std::string& problem) {
   v1::NodeBackup report;
@@ -126,8 +129,8 @@ void LocalBackup::Tick() {
   parts_->objects.Poll();
   parts_->records.Poll();
   // A restored log may have transactions before the cluster has a coordinator for them.
-  if (node_.metadata.Get()->FindTopic(kTransactionsTopic) == nullptr) {
-    node_.bucket->SetCommitsWholeBefore(parts_->context.NowMs());
+  if (node_.is_current() && node_.metadata.Get()->FindTopic(kTransactionsTopic) == nullptr) {
+    node_.bucket->SetCommitsWholeBefore(node_.date.AgreedNowMs(executor_).value_or(0));
   }
   MakeReport([this](const v1::NodeBackup& report) {
     // A report has no date while a new leader of the controller writes its first image.
@@ -276,7 +279,8 @@ void LocalBackup::Serve(Callback<Result<T>> done, Callback<Callback<Result<T>>> 
       return done(Error{ErrorCode::kFailedPrecondition,
                         "this node has no bucket; set object_storage.url on all nodes"});
     }
-    if (!is_started_) return done(Error{ErrorCode::kUnavailable, "this node is still starting"});
+    // PlanRestore decides that itself.
+    if (!is_started_ && !std::is_same_v<T, v1::RestorePlan>) return done(StillStarting());
     const auto answer = std::make_shared<Callback<Result<T>>>(std::move(done));
     const uint64_t id = ++last_operator_;
     operators_.emplace(id, [answer] { (*answer)(ShuttingDown()); });
@@ -294,6 +298,9 @@ void LocalBackup::Serve(Callback<Result<T>> done, Callback<Callback<Result<T>>> 
 void LocalBackup::PlanRestore(v1::PlanRestoreRequest request,
                               Callback<Result<v1::RestorePlan>> done) {
   Serve<v1::RestorePlan>(std::move(done), [this, request = std::move(request)](auto answer) {
+    // A node that has restarted without a majority never finishes starting, and `jangada recover`
+    // asks it what its backup holds. With the backup's id, that needs no current metadata.
+    if (!is_started_ && request.backup_id().empty()) return answer(StillStarting());
     backup::PlanRestore(parts_->context, request, std::move(answer));
   });
 }

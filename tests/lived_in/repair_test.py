@@ -86,7 +86,7 @@ class RepairTest(ProcedureCase):
             cluster.wipe(1, 2)
             cluster.do("recover", "--give-up", "single", "--save", plan)
             cluster.accept_loss(since, tears_transactions=True)
-            cluster.do("recover", "--apply", plan)
+            cluster.do("recover", "--apply", plan, "--accept-data-loss")  # the backup may be ahead of node 3
             for node in (1, 2):
                 add_node(cluster, node)
             cluster.await_caught_up()

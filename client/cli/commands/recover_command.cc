@@ -7,12 +7,14 @@
 #include <utility>
 
 #include "base/printable.h"
+#include "client/cli/backup/backup_wait.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/help.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/recover/recover_act.h"
+#include "client/cli/recover/recover_backup.h"
 #include "client/cli/recover/recover_check.h"
 #include "client/cli/recover/recover_file.h"
 #include "client/cli/recover/recover_plan.h"
@@ -30,6 +32,7 @@ struct RecoverOptions {
   std::vector<std::string> give_up;
   std::string save;
   std::string apply;
+  bool accept_data_loss = false;
 };
 
 std::string NodesText(const v1::RecoveryPlan& plan, bool (*chosen)(const v1::PlannedNode&)) {
@@ -205,12 +208,18 @@ std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, b
          "\nto be removed        " +
          NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); }) +
          "\nneed nothing         " + untouched + " partitions\n\n" + GroupTable(plan, color) +
-         (losses.empty() ? "" : "\n" + losses) + Advice(plan, options);
+         (losses.empty() ? "" : "\n" + losses) + BackupComparisonText(plan, color) +
+         Advice(plan, options);
 }
 
+struct SurveyedPlan {
+  v1::RecoveryPlan plan;
+  std::vector<v1::SurveyResponse> surveys;
+};
+
 /// Nodes need some seconds to notice that others have just gone.
-Result<v1::RecoveryPlan> SettledPlan(const Context& context, const RecoverOptions& options) {
-  RecoveryCalls calls(context.client);
+Result<SurveyedPlan> SettledPlan(const Context& context, RecoveryCalls& calls,
+                                 const RecoverOptions& options) {
   Surveyor surveyor(calls);
   const PlanOptions wishes{.give_up = options.give_up,
                            .lowest_term = LowestTerm(WallNowUs() / 1'000'000)};
@@ -230,15 +239,27 @@ Result<v1::RecoveryPlan> SettledPlan(const Context& context, const RecoverOption
       progress.Wipe();
       plan = checked.ok() ? MakePlan(*checked, wishes) : checked.error();
     }
-    if (plan.ok() || plan.error().code != ErrorCode::kUnavailable || is_last ||
+    if (plan.ok()) return SurveyedPlan{*std::move(plan), surveys};
+    if (plan.error().code != ErrorCode::kUnavailable || is_last ||
         !stop.WaitFor(kLookAtNodesEveryUs)) {
-      return plan;
+      return plan.error();
     }
   }
 }
 
 Status PlanRecovery(const Context& context, const RecoverOptions& options) {
-  TRY_ASSIGN(const v1::RecoveryPlan plan, SettledPlan(context, options));
+  if (options.accept_data_loss) {
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "--accept-data-loss goes with --apply FILE; create the plan first, with --save FILE"};
+  }
+  RecoveryCalls calls(context.client);
+  TRY_ASSIGN(SurveyedPlan settled, SettledPlan(context, calls, options));
+  v1::RecoveryPlan& plan = settled.plan;
+  const auto comparison = WhileShowing(context, "reading the backup", [&] {
+    return CompareWithBackup(calls, plan, settled.surveys, BackupCallsOf(context).working_ms);
+  });
+  if (comparison) *plan.mutable_backup() = *comparison;
   if (!options.save.empty()) TRY(WritePlan(plan, options.save));
   return context.output.Print(context.output.json ? PlanText(plan)
                                                   : Shown(plan, options, context.output.color));
@@ -265,6 +286,11 @@ Status Apply(const Context& context, const RecoverOptions& options) {
                  "create the plan"};
   }
   TRY_ASSIGN(const v1::RecoveryPlan plan, ReadPlan(options.apply));
+  if (!options.accept_data_loss) TRY(CheckKeepsBackedUpRecords(plan));
+  if (!plan.backup().problem().empty()) {
+    std::cerr << "jangada: warning: the plan was not compared with the backup, which may hold "
+                 "records that it gives up\n";
+  }
   const std::string gone = NodesText(plan, [](const v1::PlannedNode& node) { return node.gone(); });
   const bool only_losses = plan.groups().empty() && !plan.losses().empty();
   TRY(Confirm(context,
@@ -303,7 +329,10 @@ constexpr const char* kRecoverShape = R"({
   "untouched_partitions": "integer",
   "losses": [{"group_id": "integer", "topic": "string", "partition": "integer", "give_up": "boolean",
               "range": {"base_offset": "integer", "end_offset": "integer", "only_batches": "boolean",
-                        "first_index": "integer", "last_index": "integer", "stops_replica": "boolean"}}]
+                        "first_index": "integer", "last_index": "integer", "stops_replica": "boolean"}}],
+  "backup?": {"url": "string", "backup_id": "string", "problem": "string",
+              "only_in_backup": [{"topic": "string", "partition": "integer", "base_offset": "integer",
+                                  "end_offset": "integer"}]}
 })";
 
 }  // namespace
@@ -321,7 +350,8 @@ Command RecoverRow() {
           "Without --apply it decides nothing: it reads those copies whole and prints what is "
           "left, up to where that is known "
           "to be committed, and what is at risk. It also lists the damaged entries of which no "
-          "replica has a sound copy. Name every node that still runs with -b, or one "
+          "replica has a sound copy, and the records that only the cluster's backup still holds. "
+          "Name every node that still runs with -b, or one "
           "that knows the others. Never start a lost disk again afterwards: together they may "
           "still form their own majority, and would serve clients a divergent history.",
       .options =
@@ -343,7 +373,10 @@ Command RecoverRow() {
             .help =
                 "Carry out the plan of this file. Refused if a node that it lists as lost answers, "
                 "or anything else is not as it was; may be repeated after an interruption",
-            .completion = Completion::kFiles}},
+            .completion = Completion::kFiles},
+           {.names = "--accept-data-loss",
+            .target = &options->accept_data_loss,
+            .help = "With --apply: carry out a plan that gives up records which the backup holds"}},
       .examples = {{"What can be saved?", "jangada recover --save plan.json"},
                    {"Save it", "jangada recover --apply plan.json"},
                    {"The only replica of a partition is gone",

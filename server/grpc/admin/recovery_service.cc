@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "jangada/v1/recovery.grpc.pb.h"
+#include "server/backup/backup_admin.h"
 #include "server/broker/recovery.h"
+#include "server/cluster/backup_state.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/services.h"
 
@@ -29,6 +31,7 @@ void ToProto(const ClusterMetadata& metadata, v1::SurveyResponse* out) {
     for (const PartitionInfo& partition : topic->partitions) {
       auto* to = out->add_partitions();
       to->set_topic(name);
+      to->set_topic_id(topic->id.ToString());
       to->set_partition(partition.partition);
       to->set_group_id(partition.group.value());
       to->set_revision(partition.revision);
@@ -79,10 +82,19 @@ void ToProto(const NodeSurvey& survey, v1::SurveyResponse* out) {
   }
 }
 
+/// A node that has missed the beginning of the backup still knows its id: that of the cluster.
+std::string OwnBackupId(const NodeSurvey& survey, const BackupAdmin* admin) {
+  if (admin == nullptr || admin->Report().url().empty()) return "";
+  const BackupState* backup = survey.metadata->backup.get();
+  if (backup == nullptr) return survey.cluster_id.ToString();
+  return backup->is_read_only ? "" : backup->id.ToString();
+}
+
 void ServeSurvey(UnaryCall* call, const v1::SurveyRequest*, v1::SurveyResponse* response) {
   call->options().recovery->Survey([call, response](Result<NodeSurvey> survey) {
     if (!survey.ok()) return call->Fail(survey.error());
     ToProto(*survey, response);
+    response->set_backup_id(OwnBackupId(*survey, call->options().backup_admin));
     call->Answer();
   });
 }

@@ -5,6 +5,7 @@
 
 #include <map>
 
+#include "client/cli/recover/recover_backup.h"
 #include "client/cli/recover/recover_file.h"
 
 namespace jangada::client {
@@ -108,6 +109,52 @@ Nodes Removed(const v1::RecoveryPlan& plan) {
     if (node.remove()) removed.push_back(node.node_id());
   }
   return removed;
+}
+
+/// A backup whose topics have one partition each, with the offsets from 20 up to the given end.
+/// Answers as "topic 100-150 other 20-30".
+std::string OnlyInBackupOf(const std::vector<v1::SurveyResponse>& surveys,
+                           const std::map<std::string, int64_t>& ends,
+                           const PlanOptions& options = {}) {
+  v1::RestorePlan backup;
+  for (const auto& [name, end] : ends) {
+    v1::RestorePlan::Topic* topic = backup.add_topics();
+    topic->set_name(name);
+    topic->set_topic_id("id of " + name);
+    topic->set_in_trash(name == "trashed");
+    topic->add_partitions()->set_end_offset(end);
+    topic->mutable_partitions(0)->set_log_start_offset(20);
+  }
+  std::string text;
+  for (const auto& range : OnlyInBackup(MakePlan(surveys, options).value(), surveys, backup)) {
+    text += (text.empty() ? "" : " ") + range.topic() + " " + std::to_string(range.base_offset()) +
+            "-" + std::to_string(range.end_offset());
+  }
+  return text;
+}
+
+TEST(RecoverPlan, TheBackupIsComparedOnlyWhereThePlanGivesRecordsUp) {
+  World world(5);
+  world.Add("ahead", 0, {1, 4, 5});
+  world.Add("behind", 0, {1, 4, 5});
+  world.Add("serving", 0, {1, 2, 3});
+  world.Add("single", 0, {5});
+  const std::map<std::string, int64_t> ends = {
+      {"ahead", 150}, {"behind", 100}, {"serving", 150}, {"single", 30}, {"purged", 30}};
+  EXPECT_EQ(OnlyInBackupOf(world.Left({1, 2, 3}), ends), "ahead 100-150");
+  EXPECT_EQ(OnlyInBackupOf(world.Left({1, 2, 3}), ends, {.give_up = {"single"}}),
+            "ahead 100-150 single 20-30");
+}
+
+TEST(RecoverPlan, TopicsThatTheRecoveredControllerHasMissedAreOnlyInTheBackup) {
+  World world(3);
+  world.Add("again", 0, {1, 2, 3});
+  std::vector<v1::SurveyResponse> surveys = world.Left({3});
+  const std::map<std::string, int64_t> ends = {{"again", 50}, {"new", 30}, {"trashed", 30}};
+  surveys[0].mutable_partitions(0)->set_topic_id("id of again");
+  EXPECT_EQ(OnlyInBackupOf(surveys, ends), "new 20-30");
+  surveys[0].mutable_partitions(0)->set_topic_id("id of a deleted topic with that name");
+  EXPECT_EQ(OnlyInBackupOf(surveys, ends), "again 20-50 new 20-30");
 }
 
 TEST(RecoverPlan, WhereMajoritiesLiveNothingIsDone) {
