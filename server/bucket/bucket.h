@@ -26,7 +26,7 @@ struct Tuning {
   /// Nodes' clocks differ, and a leader learns late that it was replaced. So positions are taken
   /// this long before the date up to which all partitions are complete.
   int64_t positions_margin_ms = 2'000;
-  /// A partition that is further behind the others does not take groups and queues back with it.
+  /// A plan names a partition that is further behind the others, and offers a later resume time.
   int64_t lagging_ms = 60'000;
   /// A commit that is pending for so long is passed by force.
   int64_t longest_pending_ms = 3'600'000;

@@ -102,11 +102,9 @@ std::string Repeats(const v1::RestorePlan& plan, bool color) {
   if (plan.earlier_positions_ms() == 0) return text;
   return text +
          PlanParagraph(
-             "Groups and queues do not go back for partitions and transactions that are more "
-             "than a minute behind, so they skip work whose results are missing there. To "
-             "have all of them repeat their work from " +
-             DateText(plan.earlier_positions_ms()) + " on, make the plan with --positions @" +
-             std::to_string(plan.earlier_positions_ms()));
+             "Warning: at the time that --positions has chosen, groups and queues skip the work "
+             "whose results are missing from the backup. Without that option they resume at " +
+             DateText(plan.earlier_positions_ms()) + ", and skip nothing.");
 }
 
 std::string Losses(const v1::RestorePlan& plan, bool color) {

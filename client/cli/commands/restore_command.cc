@@ -153,9 +153,10 @@ std::vector<Option> OptionsOfRestore(RestoreOptions& options) {
        .value = "TIME",
        .target = &options.positions,
        .help =
-           "Have groups and queues repeat their work from this earlier time on; the plan offers "
-           "one if a partition is far behind",
-       .default_text = "seconds before the end",
+           "Have groups and queues resume at this time. With a later time than the default they "
+           "skip the work whose results are missing; the plan offers one if a partition is far "
+           "behind",
+       .default_text = "seconds before the end of the earliest partition",
        .refuses_empty = true},
       {.names = "--save",
        .value = "FILE",

@@ -25,15 +25,10 @@ class Judgement {
       FindLackingParts(stamp, &transaction);
       AddInputs(&transaction);
     }
-    std::multimap<int64_t, GroupId> by_first_lack;
     for (const auto& [group, transactions] : lacking_) {
-      const auto date_of = [](const Transaction* one) { return one->fate.date_ms; };
-      by_first_lack.emplace(date_of(std::ranges::min(transactions, {}, date_of)), group);
+      for (Transaction* transaction : transactions) Drop(transaction);
     }
-    for (const auto& [since_ms, group] : by_first_lack) {
-      for (Transaction* transaction : lacking_.at(group)) Drop(transaction);
-      Spread(since_ms);
-    }
+    Spread();
     CommitFates fates;
     for (const auto& [stamp, transaction] : transactions_) fates[stamp] = transaction.fate;
     return fates;
@@ -119,11 +114,10 @@ class Judgement {
     }
   }
 
-  void Spread(int64_t lacking_since_ms) {
+  void Spread() {
     while (!to_spread_.empty()) {
-      Transaction& dropped = *to_spread_.back();
+      const Transaction& dropped = *to_spread_.back();
       to_spread_.pop_back();
-      dropped.fate.lacking_since_ms = lacking_since_ms;
       for (Transaction* successor : dropped.successors) Drop(successor);
       for (const auto& [group, part] : dropped.parts) {
         if (part->first_offset() >= 0) DropReadersBeyond(group, part->first_offset());

@@ -38,8 +38,6 @@ using LogEnds = std::function<std::optional<LogEnd>(GroupId)>;
 struct CommitFate {
   int64_t date_ms = 0;  // its coordinator's, if that is known
   bool is_dropped = false;
-  /// If so: the date of the first commit for which a log lacks what this one needs in the end.
-  int64_t lacking_since_ms = 0;
 };
 using CommitFates = std::map<CommitStamp, CommitFate>;
 

@@ -18,6 +18,8 @@ constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 /// Far longer than a replaced leader goes on. Tails of a later term that are older than this are
 /// from before a recovery.
 constexpr int64_t kReplacedLeaderMs = 30'000;
+/// In a tail of a node whose metadata was not current yet.
+constexpr uint64_t kUnknownNextGroup = std::numeric_limits<uint64_t>::max();
 
 /// Whether the leader of `term` had been replaced by `term_ms`, as an older tail's claim shows.
 bool WasReplaced(uint64_t term, int64_t term_ms, const Claim& claim, int64_t claim_ms) {
@@ -43,19 +45,25 @@ bool IsUploaded(const TopicInfo& topic) {
 
 /// What a group or a queue did after the date may have had results that the restore loses: plain
 /// records behind a partition's end, or a transaction that is dropped.
+int64_t SafePositionsMs(const RestorePoint& point, const bucket::Tuning& tuning) {
+  int64_t date_ms = point.earliest_complete_ms > 0 ? point.earliest_complete_ms : point.newest_ms;
+  const RestorePoint::Transactions& transactions = point.transactions;
+  // A commit that is much older than every partition's end and than every tail with pending commits
+  // has its date from a slow clock. The sweep cannot foresee such a date.
+  int64_t plausible_ms = date_ms;
+  for (const BlockPlace& block : transactions.blocks) {
+    plausible_ms = std::min(plausible_ms, block.tail_ms);
+  }
+  const std::vector<int64_t>& commits_ms =
+      point.query.takes_earliest_positions ? transactions.pending_ms : transactions.dropped_ms;
+  const auto first = std::ranges::lower_bound(commits_ms, plausible_ms - tuning.lagging_ms);
+  if (first != commits_ms.end()) date_ms = std::min(date_ms, *first);
+  return std::max<int64_t>(0, date_ms - tuning.positions_margin_ms);
+}
+
 std::optional<int64_t> ChoosePositions(const RestorePoint& point, const bucket::Tuning& tuning) {
   const bool is_earliest = point.query.takes_earliest_positions;
-  int64_t date_ms = is_earliest ? point.earliest_complete_ms : point.complete_ms;
-  if (date_ms == 0) date_ms = point.newest_ms;
-  const int64_t recent_ms = point.latest_complete_ms - tuning.lagging_ms;
-  const std::vector<int64_t>& pending_ms = point.transactions.pending_ms;
-  const auto pending = std::ranges::lower_bound(pending_ms, recent_ms);
-  if (is_earliest && pending != pending_ms.end()) date_ms = std::min(date_ms, *pending);
-  // Commits that are dropped for a log that is far behind count as little as that log does.
-  for (const auto& [lacking_since_ms, first_ms] : point.transactions.first_dropped_ms) {
-    if (std::min(lacking_since_ms, first_ms) >= recent_ms) date_ms = std::min(date_ms, first_ms);
-  }
-  date_ms = std::max<int64_t>(0, date_ms - tuning.positions_margin_ms);
+  const int64_t date_ms = SafePositionsMs(point, tuning);
   // A commit is mostly decided a moment before its marker misses a tail. The margin covers it.
   const int64_t tolerated_ms = is_earliest ? 0 : tuning.positions_margin_ms / 4;
   const std::optional<int64_t> taken_ms = point.query.positions_ms;
@@ -113,6 +121,7 @@ bool PointBuilder::IsOpen(const Group& group) const {
 
 bool PointBuilder::Needs(int64_t date_ms) const {
   if (open_ > 0 || date_ms >= point_.newest_ms - kReplacedLeaderMs) return true;
+  if (image_complete_ms_ == 0) return true;
   if (!wants_all_) return false;
   if (date_ms >= positions_ms_ - kReplacedLeaderMs || date_ms >= commits_floor_ms_) return true;
   // Where the tail with an index is lost, an older index is better than none.
@@ -138,8 +147,9 @@ void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& dire
     Group& group = later->second;
     if (IsOpen(group)) --open_;
     if (!group.position.is_found) group.position = {.is_found = true, .date_ms = date_ms};
-    group.is_chosen = true;
+    if (!std::exchange(group.is_chosen, true)) group.absent_ms = date_ms;
   }
+  CompareWithImage(date_ms, directory.next_group());
   if (!wants_all_) return;
   point_.known.Add(date_ms, directory, point_.image.next_group);
   const bool is_later = HasLaterPositions(date_ms, directory);
@@ -155,6 +165,15 @@ void PointBuilder::Add(const RestorePoint::Tail& tail, const TailDirectory& dire
     if (GroupId(note.group()) != point_.query.locates || note.piece().bytes() == 0) continue;
     point_.pieces.push_back({PlaceOf(directory, &note, tail.name, KeyOf(point_.query, tail.name)),
                              note.piece().base_offset(), note.piece().end_offset()});
+  }
+}
+
+/// An older tail that knows more groups than the image is from before a recovery.
+void PointBuilder::CompareWithImage(int64_t date_ms, uint64_t next_group) {
+  if (next_group <= point_.image.next_group) {
+    image_complete_ms_ = std::max(image_complete_ms_, date_ms);
+  } else if (next_group != kUnknownNextGroup && date_ms >= point_.image_ms) {
+    image_complete_ms_ = 0;
   }
 }
 
@@ -413,14 +432,22 @@ void PointBuilder::FindLostTails() {
 
 void PointBuilder::FindCompleteDates() {
   std::vector<int64_t> dates_ms;
+  int64_t earliest_ms = image_complete_ms_ > 0 ? image_complete_ms_ : kNever;
   for (const auto& [id, group] : groups_) {
-    if (group.is_partition && group.is_uploaded && group.complete_ms > 0) {
-      dates_ms.push_back(group.complete_ms);
+    if (!group.is_partition || !group.is_uploaded) continue;
+    if (group.complete_ms > 0) dates_ms.push_back(group.complete_ms);
+    // A partition that has never been complete lacks nothing from before it was created.
+    const int64_t date_ms = group.complete_ms > 0 ? group.complete_ms : group.absent_ms;
+    if (date_ms == 0) {
+      point_.undated_partitions.push_back(id);
+    } else if (date_ms < earliest_ms) {
+      earliest_ms = date_ms;
+      point_.earliest_partition = id;
     }
   }
+  point_.earliest_complete_ms = earliest_ms == kNever ? 0 : earliest_ms;
   if (dates_ms.empty()) return;
   std::ranges::sort(dates_ms);
-  point_.earliest_complete_ms = dates_ms.front();
   point_.latest_complete_ms = dates_ms.back();
   point_.complete_ms = *std::ranges::lower_bound(dates_ms, dates_ms.back() - lagging_ms_);
 }

@@ -74,6 +74,7 @@ class PointBuilder {
     bool is_chosen = false;      // or the group did not exist yet
     uint64_t replaced_term = 0;  // of a leader whose last tails were complete, and do not count
     int64_t complete_ms = 0;
+    int64_t absent_ms = 0;  // if no leader was complete: the last tail from before it existed
     std::map<uint64_t, Notes> notes = {};
     Position position = {};
     std::string later_queues = {};  // the oldest state behind positions_ms
@@ -97,6 +98,7 @@ class PointBuilder {
   void AddNote(const TailDirectory::PartitionNote& note, int64_t date_ms, bool is_later);
   static void AddQueues(const TailDirectory::PartitionNote& note, Position* position);
   void AddOffsets(const TailDirectory::OffsetsNote& note, bool is_later);
+  void CompareWithImage(int64_t date_ms, uint64_t next_group);
   void AddCommits(const RestorePoint::Tail& tail, const TailDirectory& directory);
   void AddCommittedOffsets(const TailDirectory::OffsetsNote& note,
                            const std::vector<Claim>& claims);
@@ -116,10 +118,17 @@ class PointBuilder {
   /// Of groups whose transactions have committed behind positions_ms, as of the last of those.
   std::map<GroupId, std::map<std::string, LaterOffsets>> committed_offsets_;
   int64_t commits_floor_ms_ = std::numeric_limits<int64_t>::max();
+  /// Where tails know of partitions that the image lacks, the date of the last tail before those,
+  /// or 0 while that is not found.
+  int64_t image_complete_ms_ = std::numeric_limits<int64_t>::max();
   int64_t oldest_ms_ = 0;
   std::vector<std::pair<int64_t, std::string>> damaged_;  // the dates and keys of tails
   std::set<std::pair<NodeId, int64_t>> expected_;  // tails that a later one names as its previous
 };
+
+/// The latest date at which groups and queues can resume without skipping work. Call it after
+/// DropIncompleteCommits.
+int64_t SafePositionsMs(const RestorePoint& point, const bucket::Tuning& tuning);
 
 /// The date from which groups and queues are to go on, if the point must be built again with it.
 /// Call it after DropIncompleteCommits.

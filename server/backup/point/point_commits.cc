@@ -130,12 +130,7 @@ void DropIncompleteCommits(const CommitLedger& ledger, RestorePoint* point) {
   RestorePoint::Transactions& transactions = point->transactions;
   for (const auto& [stamp, fate] : fates) {
     transactions.pending_ms.push_back(fate.date_ms);
-    if (!fate.is_dropped) continue;
-    transactions.dropped_ms.push_back(fate.date_ms);
-    int64_t& first_ms =
-        transactions.first_dropped_ms.try_emplace(fate.lacking_since_ms, fate.date_ms)
-            .first->second;
-    first_ms = std::min(first_ms, fate.date_ms);
+    if (fate.is_dropped) transactions.dropped_ms.push_back(fate.date_ms);
   }
   std::ranges::sort(transactions.pending_ms);
   std::ranges::sort(transactions.dropped_ms);

@@ -83,8 +83,6 @@ struct RestorePoint {
     // The rest is filled in by DropIncompleteCommits. Dates are those of commits, and ascend.
     std::vector<int64_t> pending_ms = {};
     std::vector<int64_t> dropped_ms = {};
-    /// For each date from which a log lacks something, the first commit that is dropped for it.
-    std::map<int64_t, int64_t> first_dropped_ms = {};
     /// The groups that go on from their last kept commit, whatever `positions_ms` is. Each has the
     /// date of its first dropped one, or else INT64_MAX.
     std::map<std::string, int64_t> exact_groups = {};
@@ -104,8 +102,12 @@ struct RestorePoint {
   int64_t newest_ms = 0;  // of the tails; 0: there is none
   // Of the uploaded partitions that have ever been complete.
   int64_t latest_complete_ms = 0;
-  int64_t earliest_complete_ms = 0;
   int64_t complete_ms = 0;  // the earliest, but for those that are behind
+  /// The backup has every record from before this date, except in `undated_partitions`; 0: unknown.
+  int64_t earliest_complete_ms = 0;
+  std::optional<GroupId> earliest_partition = {};  // that sets it; nullopt: the image lacks that
+  /// They are older than all tails and have never been complete, so no date is safe for them.
+  std::vector<GroupId> undated_partitions = {};
   int64_t positions_ms = 0;
   int64_t repeats_from_ms = 0;       // the oldest tail that gives a group's positions
   int64_t floor_ms = 0;              // no older tail is needed

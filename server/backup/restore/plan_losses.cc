@@ -80,9 +80,10 @@ std::string WhyPositionsAreEarly(const RestorePoint& point, const bucket::Tuning
   const auto explains = [&](int64_t date_ms) {
     return date_ms - tuning.positions_margin_ms == point.positions_ms;
   };
-  for (const auto& [group, partition] : point.partitions) {
-    if (!explains(partition.complete_ms)) continue;
-    return "partition " + NameOf(point.image, group) + " is complete only up to then";
+  if (explains(point.earliest_complete_ms)) {
+    if (!point.earliest_partition) return "the backup lacks a partition that was created then";
+    return "partition " + NameOf(point.image, *point.earliest_partition) +
+           " is complete only up to then";
   }
   return std::ranges::any_of(point.transactions.dropped_ms, explains)
              ? "a transaction of that time is aborted"
@@ -101,7 +102,7 @@ std::set<std::pair<Uuid, int32_t>> PartitionsOf(const TailDirectory::ConsumerGro
   return partitions;
 }
 
-/// Where such a group had begun is not known, so no offset can be made up for it.
+/// See OffsetsToRestore.
 void WarnOfYoungGroups(const RestorePoint& point, v1::RestorePlan* plan) {
   std::vector<std::string> names;
   for (const auto& [shard, groups] : point.newest_offsets) {
@@ -116,9 +117,49 @@ void WarnOfYoungGroups(const RestorePoint& point, v1::RestorePlan* plan) {
   }
   if (names.empty()) return;
   plan->add_warnings("the groups " + Listed(names) +
-                     " committed their first offset in some partitions after the time from which "
-                     "they go on. There they begin as auto.offset.reset says, and `latest` skips "
-                     "records: first place them with `jangada group reset-offsets`");
+                     " committed their first offset in some partitions after the time at which "
+                     "they resume. To skip nothing, they read those partitions from the beginning. "
+                     "To choose another start, run `jangada group reset-offsets` before you start "
+                     "them");
+}
+
+/// Where no resume time can keep groups and queues from skipping work.
+void WarnOfSkippedWork(const RestorePoint& point, v1::RestorePlan* plan) {
+  const std::string advice =
+      ". To repeat that work, move them back with `jangada group reset-offsets` or `jangada queue "
+      "reset` before you start them";
+  if (point.positions_are_swept) {
+    plan->add_warnings(
+        "the bucket no longer keeps the positions of the resume time, so groups and queues resume "
+        "at the oldest that it has, and may skip work whose results are missing" +
+        advice);
+  }
+  std::vector<std::string> names;
+  for (const GroupId group : point.undated_partitions) names.push_back(NameOf(point.image, group));
+  if (names.empty()) return;
+  plan->add_warnings("the upload of the partitions " + Listed(names) +
+                     " was not complete at any time that the bucket keeps, so groups and queues "
+                     "may skip work whose results are missing there" +
+                     advice);
+}
+
+/// Where something is far behind, the operator chooses between repeated and skipped work.
+void OfferOtherPositions(const RestorePoint& point, const bucket::Tuning& tuning,
+                         v1::RestorePlan* plan) {
+  const int64_t safe_ms = SafePositionsMs(point, tuning);
+  const int64_t later_ms = point.complete_ms - tuning.positions_margin_ms;
+  if (safe_ms < point.positions_ms - tuning.positions_margin_ms) {
+    plan->set_earlier_positions_ms(safe_ms);
+  } else if (point.positions_ms < point.latest_complete_ms - tuning.lagging_ms &&
+             point.positions_ms < later_ms) {
+    plan->add_warnings(
+        "groups and queues go back by " +
+        std::to_string((point.newest_ms - point.positions_ms) / 1000) +
+        " s, so that they skip no work: " + WhyPositionsAreEarly(point, tuning) +
+        ". To have them repeat less, and skip the work whose results are missing, make the plan "
+        "with --positions @" +
+        std::to_string(later_ms));
+  }
 }
 
 class RepeatList {
@@ -228,14 +269,9 @@ void AddRepeats(const RestorePoint& point, const bucket::Tuning& tuning, v1::Res
   if (point.image.queues) {
     for (const auto& [name, queue] : point.image.queues->by_name) list.AddQueue(*queue);
   }
-  int64_t earliest_ms = point.earliest_complete_ms;
-  const std::vector<int64_t>& dropped_ms = point.transactions.dropped_ms;
-  if (!dropped_ms.empty()) earliest_ms = std::min(earliest_ms, dropped_ms.front());
-  const int64_t offered_ms = earliest_ms - tuning.positions_margin_ms;
-  if (earliest_ms < point.latest_complete_ms - tuning.lagging_ms && offered_ms > 0 &&
-      offered_ms < point.positions_ms) {
-    plan->set_earlier_positions_ms(offered_ms);
-  }
+  if (plan->groups() == 0 && plan->queues() == 0) return;
+  WarnOfSkippedWork(point, plan);
+  OfferOtherPositions(point, tuning, plan);
 }
 
 }  // namespace jangada::server::backup

@@ -13,7 +13,8 @@ namespace jangada::server::backup {
 /// Fills in `tears` and each partition's `may_tear`. REQUIRES: the plan has its topics.
 void AddTears(const RestorePoint& point, v1::RestorePlan* plan);
 
-/// Fills in `repeats` and `earlier_positions_ms`.
+/// Fills in `repeats` and `earlier_positions_ms`, and warns where work is skipped or much is
+/// repeated. REQUIRES: the plan has its counts.
 void AddRepeats(const RestorePoint& point, const bucket::Tuning& tuning, v1::RestorePlan* plan);
 
 /// As "orders/3".

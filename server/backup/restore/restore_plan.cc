@@ -45,7 +45,8 @@ int64_t CommitsCompleteMs(const RestorePoint& point) {
 
 /// The date from which an operator replays. It is only reported, and changes no restore.
 int64_t CompleteUntilMs(const RestorePoint& point) {
-  const int64_t records_ms = std::min(point.complete_ms, point.known.TopicsMs(point.image_ms));
+  const int64_t records_ms = std::min(
+      {point.complete_ms, point.earliest_complete_ms, point.known.TopicsMs(point.image_ms)});
   const bool may_lose_commits = !point.transactions.dropped_ms.empty() ||
                                 std::ranges::any_of(point.partitions, [](const auto& one) {
                                   return MayLoseCommits(one.second);

@@ -117,8 +117,8 @@ Status CheckReachesBack(const Result<PointPtr>& point, const v1::PlanRestoreRequ
   if (request.positions_ms() > 0 && (*point)->positions_are_swept) return DoesNotReachBack();
   if (request.positions_ms() <= (*point)->complete_ms) return {};
   return Invalid(
-      "groups and queues cannot go on from a time after that up to which the backup is complete, "
-      "since they would skip work; choose an earlier one");
+      "groups and queues cannot resume at that time: even the partitions that are not behind are "
+      "complete only up to an earlier one; choose an earlier time, or leave out --positions");
 }
 
 void PlanFrom(const Context& context, const Uuid& backup, const Owner& owner,

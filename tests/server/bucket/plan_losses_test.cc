@@ -13,6 +13,7 @@
 #include "server/backup/offset_notes.h"
 #include "server/backup/point/point_builder.h"
 #include "server/backup/point/point_commits.h"
+#include "server/backup/restore/offset_restore.h"
 #include "server/backup/restore/restore_plan.h"
 #include "server/cluster/feature_level.h"
 
@@ -72,6 +73,7 @@ class PlanOfTails : public ::testing::Test {
   TailDirectory& AddTailOfOrders(int64_t date_ms, uint64_t last_commit = 0) {
     TailDirectory& tail = AddTail(date_ms, {kOrders, kOffsets});
     groups::CommitCommand offsets;
+    offsets.topics["orders"].topic_id = image_.FindTopic("orders")->id;
     offsets.topics["orders"].partitions[0].offset = date_ms;
     TailDirectory::OffsetsNote* note = tail.add_offsets();
     note->set_group(kOffsets.value());
@@ -106,6 +108,12 @@ class PlanOfTails : public ::testing::Test {
     const auto offsets = DecodeOffsets(point_.offsets.at(kOffsets).at("billing")).value();
     return offsets.topics.at("orders").partitions.at(0).offset;
   }
+  int64_t RestoredBillingOffset() const {
+    return OffsetsToRestore(point_, kOffsets, "billing")
+        .topics.at("orders")
+        .partitions.at(0)
+        .offset;
+  }
   static const v1::RestorePlan::Partition& Line(const v1::RestorePlan& plan,
                                                 const std::string& topic) {
     return std::ranges::find(plan.topics(), topic, &v1::RestorePlan::Topic::name)->partitions(0);
@@ -118,22 +126,64 @@ class PlanOfTails : public ::testing::Test {
   RestorePoint point_{.query = {}};
 };
 
-TEST_F(PlanOfTails, APartitionThatIsFarBehindIsNamedAndTakesNoGroupBack) {
+TEST_F(PlanOfTails, GroupsResumeBeforeAPartitionThatIsFarBehind) {
   for (const int64_t ago_ms : {0, 5'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
   AddTail(kNowMs - 300'000, {kLagging});
   const v1::RestorePlan plan = Plan();
-  EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+  EXPECT_EQ(BillingOffset(), kNowMs - 305'000);
+  EXPECT_EQ(plan.complete_ms(), kNowMs - 300'000);
   EXPECT_THAT(Line(plan, "lagging").missing(), HasSubstr("its uploads had stopped"));
   EXPECT_EQ(Line(plan, "orders").missing(), "");
-  EXPECT_EQ(plan.repeats_from_ms(), kNowMs - 5'000);
-  EXPECT_THAT(plan.repeats(), IsEmpty());
+  ASSERT_EQ(plan.repeats_size(), 1);
+  EXPECT_THAT(plan.repeats(0).cause(), HasSubstr("partition lagging/0"));
   EXPECT_THAT(plan.tears(), IsEmpty());
+  EXPECT_EQ(plan.earlier_positions_ms(), 0);
+  EXPECT_THAT(plan.warnings(), Contains(HasSubstr("--positions @998000")));
 
-  const v1::RestorePlan earlier = Plan(plan.earlier_positions_ms());
+  const v1::RestorePlan later = Plan(998'000);
+  EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+  EXPECT_THAT(later.repeats(), IsEmpty());
+  EXPECT_EQ(later.earlier_positions_ms(), plan.positions_ms());
+}
+
+TEST_F(PlanOfTails, AnIdlePartitionAndOneThatIsNotUploadedHoldNoGroupBack) {
+  for (const int64_t ago_ms : {0, 5'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
+  AddTail(kNowMs - 300'000, {kLagging});
+  AddTail(kNowMs, {kLagging}).clear_partitions();  // an idle partition has a claim and no note
+  EXPECT_THAT(Plan().warnings(), Not(Contains(HasSubstr("--positions"))));
+  EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+
+  tails_.erase({kNowMs, 2});
+  AddTopic("lagging", kLagging, TopicKind::kRecords, {{"remote.log.copy.disable", "true"}});
+  EXPECT_EQ(Plan().complete_ms(), kNowMs);
+  EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+}
+
+TEST_F(PlanOfTails, GroupsResumeBeforeTheCreationOfAPartitionThatWasNeverUploaded) {
+  for (const int64_t ago_ms : {0, 5'000, 295'000}) AddTailOfOrders(kNowMs - ago_ms);
+  for (const int64_t ago_ms : {300'000, 305'000}) {
+    AddTailOfOrders(kNowMs - ago_ms).set_next_group(kLagging.value());
+  }
+  const v1::RestorePlan plan = Plan();
   EXPECT_EQ(BillingOffset(), kNowMs - 305'000);
-  ASSERT_EQ(earlier.repeats_size(), 1);
-  EXPECT_THAT(earlier.repeats(0).cause(), HasSubstr("partition lagging/0"));
-  EXPECT_EQ(earlier.earlier_positions_ms(), 0);
+  EXPECT_EQ(plan.complete_ms(), kNowMs - 300'000);
+  ASSERT_EQ(plan.repeats_size(), 1);
+  EXPECT_THAT(plan.repeats(0).cause(), HasSubstr("partition lagging/0"));
+}
+
+TEST_F(PlanOfTails, GroupsResumeBeforeTheCreationOfAPartitionThatTheImageLacks) {
+  for (const int64_t ago_ms : {0, 5'000, 100'000, 295'000}) {
+    AddTailOfOrders(kNowMs - ago_ms).set_next_group(image_.next_group + 1);
+  }
+  AddTail(kNowMs, {kLagging}).set_next_group(image_.next_group + 1);
+  for (const int64_t ago_ms : {300'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
+  Plan();
+  EXPECT_EQ(BillingOffset(), kNowMs - 305'000);
+}
+
+TEST_F(PlanOfTails, APartitionThatIsCompleteAtNoKnownTimeIsNamedAsACauseOfSkippedWork) {
+  for (const int64_t ago_ms : {0, 5'000}) AddTailOfOrders(kNowMs - ago_ms);
+  EXPECT_THAT(Plan().warnings(), Contains(HasSubstr("partitions lagging/0 was not complete")));
 }
 
 TEST_F(PlanOfTails, AGroupThatGoesBackForAPartitionIsNamedWithIt) {
@@ -146,31 +196,50 @@ TEST_F(PlanOfTails, AGroupThatGoesBackForAPartitionIsNamedWithIt) {
   EXPECT_THAT(plan.repeats(0).cause(), HasSubstr("partition lagging/0"));
 }
 
-TEST_F(PlanOfTails, CommitsThatAreDroppedForAPartitionFarBehindTakeNoOtherGroupBack) {
-  for (const int64_t ago_ms : {0, 5'000, 65'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
-  AddTail(kNowMs - 300'000, {kLagging});
-  CommitsMessage commits;
-  commits.add_logs()->set_group(9);
-  for (uint64_t index = 1; index < 30; ++index) {
-    CommitsMessage::Commit* decision = commits.mutable_logs(0)->add_commits();
-    WriteStamp({9, 1, index}, decision->mutable_stamp());
-    decision->set_serial(index);
-    decision->set_date_ms(kNowMs - 300'000 + (10'000 * static_cast<int64_t>(index)));
-    if (index % 5 == 1) decision->add_participants(kLagging.value());
-  }
+TEST_F(PlanOfTails, GroupsResumeBeforeAnAbortedCommitOfLongAgoUnlessASlowClockHasDatedIt) {
+  for (const int64_t ago_ms : {0, 5'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
+  AddTail(kNowMs, {kLagging});
+  CommitsMessage commits;  // a marker whose coordinator has uploaded no decision
+  commits.add_logs()->set_group(kOrders.value());
+  CommitsMessage::Commit* marker = commits.mutable_logs(0)->add_commits();
+  WriteStamp({9, 1, 1}, marker->mutable_stamp());
+  marker->set_date_ms(kNowMs - 300'000);
   ledger_.Add(commits, {});
-  EXPECT_EQ(Plan().aborted_transactions(), 29);
+  const auto note_commit = [](TailDirectory& tail) {
+    tail.mutable_commits()->set_bytes(100);
+    WriteStamp({9, 1, 1}, tail.add_newest_commits());
+  };
+  note_commit(AddTailOfOrders(kNowMs - 1'000));
+  EXPECT_EQ(Plan().aborted_transactions(), 1);
   EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+
+  note_commit(AddTailOfOrders(kNowMs - 298'000));
+  AddTailOfOrders(kNowMs - 2'000).set_needs_from_ms(kNowMs - 298'000);
+  Plan();
+  EXPECT_EQ(BillingOffset(), kNowMs - 305'000);
 }
 
-TEST_F(PlanOfTails, AGroupThatHadNoOffsetYetIsNamed) {
-  AddTailOfOrders(kNowMs);
+TEST_F(PlanOfTails, AGroupThatHadNoOffsetYetIsNamedAndBeginsAtTheStartOfTheLog) {
+  AddTailOfOrders(kNowMs).mutable_partitions(0)->set_log_start_offset(70);
   AddTail(kNowMs, {kLagging});
   TailDirectory& earlier = AddTailOfOrders(kNowMs - 5'000);
   EXPECT_THAT(Plan().warnings(), Not(Contains(HasSubstr("billing"))));
   earlier.mutable_offsets(0)->clear_groups();
   EXPECT_THAT(Plan().warnings(),
               Contains(HasSubstr("groups billing committed their first offset")));
+  EXPECT_EQ(RestoredBillingOffset(), 70);
+}
+
+TEST_F(PlanOfTails, AGroupDoesNotGoBackToRecordsThatWereDeletedAfterItHadReadThem) {
+  TailDirectory::PartitionNote& newest = *AddTailOfOrders(kNowMs).mutable_partitions(0);
+  AddTail(kNowMs, {kLagging});
+  AddTailOfOrders(kNowMs - 5'000);
+  newest.set_log_start_offset(kNowMs - 10);
+  Plan();
+  EXPECT_EQ(RestoredBillingOffset(), kNowMs - 10);
+  newest.set_log_start_offset(kNowMs + 10);  // it has missed ten records, and must notice that
+  Plan();
+  EXPECT_EQ(RestoredBillingOffset(), kNowMs);
 }
 
 TEST_F(PlanOfTails, PositionsFromBeforeTheOldestTailAreGoneOnlyIfThatHadAPredecessor) {

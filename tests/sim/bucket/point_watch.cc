@@ -34,6 +34,15 @@ bucket::DatedKey NameOf(const std::string& key) {
   return *name;
 }
 
+/// The date up to which the partition is complete that ends first; 0: none is complete.
+int64_t EarliestEndMs(const PointWatch::Point& point) {
+  int64_t earliest_ms = point.complete_ms;
+  for (const auto& [group, partition] : point.partitions) {
+    if (partition.complete_ms > 0) earliest_ms = std::min(earliest_ms, partition.complete_ms);
+  }
+  return earliest_ms;
+}
+
 /// A run seldom shows the lack of one: that takes a wrong clock and an input that is behind.
 bool HasNotedDates(const backup::CommitsMessage& commits, int64_t tail_ms) {
   return std::ranges::all_of(commits.logs(), [&](const auto& log) {
@@ -177,8 +186,7 @@ void PointWatch::Fail(const char* rule, const Point& point, GroupId group,
 
 void PointWatch::Judge(const Objects& objects, const Point& point, const v1::RestorePlan& plan) {
   context_.reached.Count(Rare::kPointJudged);
-  if (point.earliest_complete_ms < point.complete_ms)
-    context_.reached.Count(Rare::kPartitionBehind);
+  if (EarliestEndMs(point) < point.complete_ms) context_.reached.Count(Rare::kPartitionBehind);
   for (const Point::Fault& fault : point.faults) {
     Fail("point-damaged", point, GroupId(), fault.key + " " + fault.what);
   }
@@ -304,10 +312,11 @@ void PointWatch::JudgePosition(const Point& point, GroupId group,
   if (!committed_ms) return Fail("position-ahead", point, group, what + " was never committed");
   const int64_t first_ms = first_claims_.at({TailsFolderOf(point), group});
   if (point.complete_ms == 0 || first_ms > point.positions_ms) return;
-  if (*committed_ms <= point.complete_ms + clock_error_ms_) return;
+  const int64_t complete_ms = EarliestEndMs(point);
+  if (*committed_ms <= complete_ms + clock_error_ms_) return;
   Fail("position-ahead", point, group,
        what + " is from " + Moment(*committed_ms) + ", and the records are complete at " +
-           Moment(point.complete_ms));
+           Moment(complete_ms));
 }
 
 }  // namespace jangada::sim

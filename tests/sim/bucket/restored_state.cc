@@ -212,7 +212,10 @@ Status JudgeOffset(const Restored& restored, const BackupModel::Position& positi
     };
     TRY_ASSIGN(const int64_t told, restored.director.Insist<int64_t>(fetch));
     const GroupId former = topic->partitions[static_cast<size_t>(partition)].group;
-    if (told == std::min(committed, restored.point.partitions.at(former).backup->end_offset)) break;
+    const server::PartitionBackup& backup = *restored.point.partitions.at(former).backup;
+    // It may pass over deleted records only.
+    const int64_t least = std::min(committed, backup.end_offset);
+    if (told >= least && told <= std::max(least, backup.log_start_offset)) break;
     return Error{ErrorCode::kInternal, group + " is at offset " + std::to_string(told) + " of " +
                                            name + ", and was at " + std::to_string(committed)};
   }
