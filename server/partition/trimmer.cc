@@ -69,8 +69,7 @@ void Trimmer::DeleteRecords(int64_t offset, int64_t backup_wait_us,
   if (offset == kLatestOffset) offset = state_.high_watermark();
   if (offset < 0 || offset > state_.high_watermark()) return done(core_.OutOfRange(offset));
   if (offset <= state_.log_start_offset()) return done(state_.log_start_offset());
-  AwaitBackup(offset, core_.context().AgreedDateMs(), core_.executor().NowUs() + backup_wait_us,
-              std::move(done));
+  AwaitBackup(offset, /*date_ms=*/0, core_.executor().NowUs() + backup_wait_us, std::move(done));
 }
 
 /// A restore aborts a transaction that is not whole in the bucket, and its program then reads its
@@ -80,11 +79,19 @@ bool Trimmer::MayHoldInputOfPendingCommits(int64_t date_ms) const {
   return bucket != nullptr && bucket->ownership() != bucket::Ownership::kReader &&
          core_.config().uploads && state_.has_transactions() &&
          core_.options().feature_level() >= kStampsFeatureLevel &&
-         bucket->commits_whole_before_ms() < date_ms + bucket->tuning().positions_margin_ms;
+         (date_ms == 0 ||
+          bucket->commits_whole_before_ms() < date_ms + bucket->tuning().positions_margin_ms);
 }
 
+/// `date_ms`: not before the request; 0 until most nodes agree on the date. This node's own clock
+/// may be slow, and the backup would then seem to have passed the request long ago.
 void Trimmer::AwaitBackup(int64_t offset, int64_t date_ms, int64_t deadline_us,
                           Callback<Result<int64_t>> done) {
+  const ClusterClock* const clock = core_.context().date;
+  if (date_ms == 0) {
+    date_ms = clock == nullptr ? core_.executor().WallNowMs()
+                               : clock->AgreedNowMs(core_.executor()).value_or(0);
+  }
   if (core_.executor().NowUs() >= deadline_us || !MayHoldInputOfPendingCommits(date_ms)) {
     return ProposeTrim(offset, std::move(done));
   }
