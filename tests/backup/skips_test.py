@@ -74,7 +74,7 @@ class RecoverTest(BucketCase):
         cluster = self.lose_the_nodes_that_are_ahead()
         text, plan = self.make_plan(cluster)
         refused = cluster.attempt("recover", "--apply", cluster.plan_file)
-        self.assertEqual(refused.returncode, REFUSED, plan.get("backup"))
+        self.assertEqual(refused.returncode, REFUSED, text)
         self.assertIn("--accept-data-loss", refused.stderr)
         self.assertEqual(plan["backup"]["only_in_backup"],
                          [{"topic": "payments", "partition": 0, "base_offset": 1, "end_offset": 3},
