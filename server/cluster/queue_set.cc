@@ -74,10 +74,12 @@ Status CheckQueueName(const ClusterMetadata& metadata, const std::string& name) 
     return Invalid("the name of a queue has 1 to 1,024 bytes of UTF-8");
   }
   if (metadata.feature_level >= kQueueFeatureLevel) return {};
-  // A cluster that never had a topic finalizes by itself, at once.
+  // A cluster that never had a topic finalizes by itself, at once. A node that has restarted
+  // sees the same metadata until it has loaded the cluster's, so it cannot tell the two apart.
   if (metadata.next_group == ClusterMetadata().next_group) {
     return Error{ErrorCode::kUnavailable,
-                 "the cluster is new, and not all its nodes are there yet"};
+                 "this node has not reached the controller yet, or the cluster still waits for "
+                 "some of its nodes; try again"};
   }
   return Error{ErrorCode::kUnsupportedVersion,
                "the cluster has no queues (share groups) before its upgrade is finalized: run "

@@ -250,3 +250,22 @@ class ThreeNodesTest(WorkersCase):
         self.assertRaisesRegex(RuntimeError, "has workers", self.cluster.run, *delete)
         worker.close()
         self.cluster.run(*delete)
+
+
+class OutageTest(WorkersCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Cluster(settings=SMALL))
+        super().setUp()
+
+    def test_a_node_that_has_restarted_alone_does_not_call_its_cluster_new(self) -> None:
+        self.create()
+        self.cluster.kill(1, 2, 3)
+        self.cluster.start(1, wait=False)
+
+        def refusal() -> str:
+            with self.assertRaises(grpc.RpcError) as failed:
+                next(self.subscribe())
+            self.assertEqual(failed.exception.code(), grpc.StatusCode.UNAVAILABLE)
+            self.assertNotIn("is new", failed.exception.details())
+            return str(failed.exception.details())
+        wait_until(lambda: "has not reached the controller" in refusal(), PATIENCE, "the node's answer", 0.1)
