@@ -159,8 +159,8 @@ bool PartitionQueue::SplitRefused(const Batch& batch, const Error& refusal, int6
   if (refusal.code == ErrorCode::kRecordTooLarge) {
     learnt_limit_ = std::min(learnt_limit_, batch.records_bytes / 2);
     learnt_until_us_ = now_us + kLearntLimitUs;
-  } else if (options_.stop_at_failure) {
-    return false;  // the bad record would stop the partition all the same
+  } else if (transactional_) {
+    return false;  // the bad record would fail the transaction all the same
   }
   probing_ = true;
   size_t index = 0;
