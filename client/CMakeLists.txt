@@ -90,13 +90,13 @@ target_link_libraries(jangada_cli PRIVATE jangada_cli_backup jangada_cli_records
 # The mirror: the client's side of Kafka's protocol, the copying, and the commands.
 jangada_library(jangada_mirror_source COLD
   SOURCES mirror/name_pattern.cc mirror/source/broker_views.cc mirror/source/committed.cc mirror/source/connection.cc mirror/source/groups.cc
-    mirror/source/key_stores.cc mirror/source/options.cc mirror/source/properties.cc mirror/source/rules.cc
+    mirror/source/key_stores.cc mirror/source/options.cc mirror/source/properties.cc mirror/source/queue_settings.cc mirror/source/rules.cc
     mirror/source/scram.cc mirror/source/settings.cc mirror/source/socket.cc mirror/source/source.cc mirror/source/survey.cc
   PUBLIC jangada_authentication jangada_kafka_codec jangada_record_batch
   PRIVATE jangada_cluster jangada_x509 OpenSSL::SSL re2)
 jangada_library(jangada_mirror
   SOURCES mirror/comparison.cc mirror/copy_lane.cc mirror/copy_table.cc mirror/group_copy.cc mirror/group_follower.cc mirror/partition_copy.cc
-    mirror/position_plan.cc mirror/readiness.cc mirror/target.cc mirror/topic_follower.cc mirror/verifier.cc
+    mirror/position_plan.cc mirror/queue_losses.cc mirror/readiness.cc mirror/target.cc mirror/topic_follower.cc mirror/verifier.cc
   PUBLIC jangada_client jangada_cluster jangada_mirror_source jangada_proto
   PRECOMPILED jangada_grpc_headers)
 jangada_library(jangada_cli_mirror COLD

@@ -41,11 +41,18 @@ Status HandOver(const Target& target, const SourceGroup& group) {
   return handed.empty() ? Status() : target.SetPositions(group, handed);
 }
 
+/// Its share.auto.offset.reset; empty: that is not known.
+std::string StartRuleOf(const QueueSettings& settings) {
+  const auto rule = settings.find(server::kQueueStartKey);
+  return rule == settings.end() ? "" : rule->second.value_or("latest");
+}
+
 /// Where the source's queue would begin in a partition that it has not read yet. If its rule is not
 /// known, that is the beginning, which loses no job.
 Result<int64_t> FirstJob(const Target& target, const SourceGroup& queue,
                          const TopicPartition& where, int64_t end) {
-  const auto config = server::ParseQueueConfig({{server::kQueueStartKey, queue.start_rule}});
+  const auto config =
+      server::ParseQueueConfig({{server::kQueueStartKey, StartRuleOf(queue.settings)}});
   if (!config.ok() || config->start_ago_ms >= target.DateMs()) return int64_t{0};
   if (config->start_ago_ms == 0) return end;
   const OffsetQuery query{where, OffsetQuery::At::kTimestamp,
@@ -136,23 +143,39 @@ Status HandOverPositions(Source& source, const Target& target, const SourceClust
   return {};
 }
 
-void GroupCopy::CopyStartRule(const Target& target, const SourceGroup& queue,
-                              std::vector<Omission>& omissions) {
-  // The node does not describe a queue that has only settings, so they would be set in each round.
-  if (queue.positions.empty() && queue.start_rule == start_rule_) return;
-  const Status copied =
-      queue.start_rule.empty()
-          ? Error{ErrorCode::kPermissionDenied, "allow DescribeConfigs on the group at the source"}
-          : target.SetStartRule(queue);
-  if (copied.ok()) {
-    start_rule_ = queue.start_rule;
-    return;
+/// Fails only in the last round, after which nobody would try again.
+Status GroupCopy::CopySettings(const Target& target, SourceGroup queue, Round round,
+                               std::vector<Omission>& omissions) {
+  const auto omit = [&](const std::string& what, const Error& why) {
+    omissions.push_back({.name = queue.name,
+                         .text = "queue '" + queue.name + "' does not get the source's " + what +
+                                 ": " + why.message,
+                         .is_fault = !queue.positions.empty() && !IsPassing(why.code)});
+  };
+  if (queue.settings.empty()) {
+    omit("settings",
+         {ErrorCode::kPermissionDenied, "allow DescribeConfigs on the group at the source"});
+    return {};
   }
-  omissions.push_back(
-      {.name = queue.name,
-       .text = "queue '" + queue.name + "' does not get the source's " + server::kQueueStartKey +
-               ", so it may begin elsewhere in what it has not read yet: " + copied.error().message,
-       .is_fault = !queue.positions.empty() && !IsPassing(copied.error().code)});
+  // The node does not describe a queue that has only settings, so they would be set in each round.
+  if (queue.positions.empty()) {
+    std::erase_if(queue.settings, [this](const auto& one) {
+      const auto copied = settings_.find(one.first);
+      return copied != settings_.end() && copied->second == one.second;
+    });
+    if (queue.settings.empty()) return {};
+  }
+  const auto refused = target.SetQueueSettings(queue);
+  if (!refused.ok()) {
+    omit("settings", refused.error());
+    if (round != Round::kLast || !IsPassing(refused.error().code)) return {};
+    return Error{refused.error().code, omissions.back().text};
+  }
+  for (const auto& [name, value] : queue.settings) {
+    if (!refused->contains(name)) settings_[name] = value;
+  }
+  for (const auto& [name, why] : *refused) omit(name, why);
+  return {};
 }
 
 Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup group,
@@ -160,7 +183,7 @@ Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup 
                                               const std::function<Status()>& may_write) {
   std::vector<Omission> omissions;
   if (group.is_queue && group.positions.empty()) {
-    CopyStartRule(target, group, omissions);
+    TRY(CopySettings(target, group, round, omissions));
     return omissions;
   }
   Result<Positions> read = target.PositionsOf(group);
@@ -170,7 +193,8 @@ Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup 
     std::erase_if(*positions, [&ends](const auto& one) { return !ends.contains(one.first); });
   for (auto& [where, position] : here)
     position.is_mirrored |= position.offset == OffsetIn(agreed_, where);
-  const bool has_new_rule = !start_rule_.empty() && start_rule_ != group.start_rule;
+  const bool has_new_rule =
+      !settings_.empty() && StartRuleOf(settings_) != StartRuleOf(group.settings);
   TRY(FillMissingStarts(target, here, ends, round == Round::kLast || has_new_rule, group));
 
   PositionPlan plan = PlanPositions(group, here, /*renews=*/round != Round::kOrdinary);
@@ -199,7 +223,7 @@ Result<std::vector<Omission>> GroupCopy::Copy(const Target& target, SourceGroup 
     }
   }
   if (!group.is_queue || group.positions.empty() || is_in_use) return omissions;
-  CopyStartRule(target, group, omissions);
+  TRY(CopySettings(target, group, round, omissions));
   agreed_ = std::move(group.positions);
   return omissions;
 }

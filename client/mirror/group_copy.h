@@ -33,10 +33,10 @@ class GroupCopy {
                                      const std::function<Status()>& may_write = nullptr);
 
  private:
-  void CopyStartRule(const Target& target, const SourceGroup& queue,
-                     std::vector<Omission>& omissions);
+  Status CopySettings(const Target& target, SourceGroup queue, Round round,
+                      std::vector<Omission>& omissions);
 
-  std::string start_rule_;  // as it was last copied
+  QueueSettings settings_;  // as they were last copied
   /// A queue's last start offsets that were the source's. Once its workers have finished a job
   /// here, the node cannot say who has set the start.
   Positions agreed_;

@@ -42,6 +42,32 @@ Status SetQueuePositions(const QueueCalls& queues, const std::string& queue,
   return {};
 }
 
+void DropEqualSettings(const v1::DescribeQueueResponse& here, QueueSettings& settings) {
+  for (const auto& present : here.settings()) {
+    const auto wanted = settings.find(present.name());
+    if (wanted == settings.end()) continue;
+    const bool is_equal =
+        present.is_default() ? !wanted->second : wanted->second == present.value();
+    if (is_equal) settings.erase(wanted);
+  }
+}
+
+Status AlterQueue(const QueueCalls& queues, const std::string& queue,
+                  const QueueSettings& settings) {
+  v1::AlterQueueRequest request;
+  request.set_queue(queue);
+  for (const auto& [name, value] : settings) {
+    if (!value) {
+      request.add_unset(name);
+    } else if (name == server::kDeadLetterTopicKey) {
+      request.set_dead_letter_topic(ToUtf8(*value));
+    } else {
+      (*request.mutable_set())[name] = ToUtf8(*value);
+    }
+  }
+  return queues.Alter(request);
+}
+
 void WriteOmissions(std::vector<Omission> omissions, const std::string& of_what,
                     google::protobuf::RepeatedPtrField<v1::MirrorProcess::Omission>* out) {
   SortFaultsFirst(omissions);
@@ -271,19 +297,25 @@ Status Target::SetPositions(const SourceGroup& group, const Positions& positions
   return {};
 }
 
-Status Target::SetStartRule(const SourceGroup& queue) const {
+Result<std::map<std::string, Error>> Target::SetQueueSettings(SourceGroup queue) const {
   const QueueCalls queues{client, timeout_ms};
+  std::map<std::string, Error> refused;
   const Result<v1::DescribeQueueResponse> here = queues.Describe(queue.name);
   if (!here.ok() && here.error().code != ErrorCode::kNotFound) return here.error();
-  const auto is_set = [&queue](const auto& setting) {
-    return setting.name() == server::kQueueStartKey && setting.value() == queue.start_rule;
-  };
-  if (here.ok() && (queue.positions.empty() || std::ranges::any_of(here->settings(), is_set)))
-    return {};
-  v1::AlterQueueRequest request;
-  request.set_queue(queue.name);
-  (*request.mutable_set())[server::kQueueStartKey] = queue.start_rule;
-  return queues.Alter(request);
+  if (here.ok() && queue.positions.empty()) return refused;
+  if (here.ok()) DropEqualSettings(*here, queue.settings);
+  if (queue.settings.empty()) return refused;
+  // Together at first, since some are valid only together.
+  const Status all = AlterQueue(queues, queue.name, queue.settings);
+  if (all.ok()) return refused;
+  if (IsPassing(all.error().code)) return all.error();
+  for (const auto& setting : queue.settings) {
+    const Status one = AlterQueue(queues, queue.name, {setting});
+    if (one.ok()) continue;
+    if (IsPassing(one.error().code)) return one.error();
+    refused.emplace(setting.first, one.error());
+  }
+  return refused;
 }
 
 }  // namespace jangada::client::mirror

@@ -54,9 +54,9 @@ struct Target {
   Result<Positions> PositionsOf(const SourceGroup& group) const;
   /// kFailedPrecondition: it has members here.
   Status SetPositions(const SourceGroup& group, const Positions& positions) const;
-  /// A queue without positions gets it only if it does not exist here, where it would not be a
-  /// copy.
-  Status SetStartRule(const SourceGroup& queue) const;
+  /// Returns the settings that are refused, with the reasons; the others are set. A queue without
+  /// positions gets them only if it does not exist here, where it would not be a copy.
+  Result<std::map<std::string, Error>> SetQueueSettings(SourceGroup queue) const;
 
   /// Since 1970, to compare with the timestamps of records.
   int64_t DateMs() const;

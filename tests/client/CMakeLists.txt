@@ -7,7 +7,7 @@ jangada_test(client_tests
     cli/parser/suggest_test.cc cli/parser/values_test.cc cli/recover/recover_plan_test.cc
     cli/recover/recover_survey_test.cc cli/settings/profile_test.cc
     cli/status/catch_up_watch_test.cc cli/stream_commands_test.cc client_test.cc consumer_assignment_test.cc
-    consumer_test.cc mirror/broker_views_test.cc mirror/copy_test.cc mirror/source_options_test.cc
+    consumer_test.cc mirror/broker_views_test.cc mirror/copy_test.cc mirror/queue_copy_test.cc mirror/source_options_test.cc
     producer/partition_queue_test.cc producer_test.cc
     queues/delivery_ledger_test.cc refusal_test.cc routing/metadata_backoff_test.cc rpc/token_cache_test.cc
     throttled_producer_test.cc tls_exit_test.cc tokens/token_keeper_test.cc tokens/token_source_test.cc

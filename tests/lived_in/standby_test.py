@@ -11,6 +11,7 @@ from tests.lived_in.connection import Connection
 from tests.lived_in.feature import expect_no_findings
 from tests.lived_in.features.mirrors import DEMOTED
 from tests.lived_in.features.orders import ORDERS
+from tests.lived_in.features.queues import IDLE
 from tests.lived_in.procedures import ProcedureCase, restart
 from tests.lived_in.producers import KafkaProducer
 from tests.lived_in.readers import read_with_kafka, read_with_python
@@ -26,6 +27,10 @@ def offsets_of_groups(cluster):
             for one in said("describe", group["group"])["partitions"] if one["committed"] is not None}
 
 
+def settings_of_queue(cluster):
+    return json.loads(cluster.run("queue", "describe", IDLE, "-o", "json"))["settings"]
+
+
 class StandbyTest(ProcedureCase):
     def cut_over(self, mirror, source):
         """A compacted copy that was behind for long must be verified once it has caught up."""
@@ -33,7 +38,7 @@ class StandbyTest(ProcedureCase):
             mirror.await_ends({(topic, partition): end for topic in self.cluster.history.topics
                                for partition, end in client.end_offsets(topic).items()})
         self.assertTrue(mirror.json("verify")["equal"])
-        mirror.promote()
+        mirror.promote("--allow-undrained-queues")  # the idle queue keeps a dead and a delayed job
 
     def test_there_and_back(self):
         home = self.cluster
@@ -49,6 +54,7 @@ class StandbyTest(ProcedureCase):
                 home.do("mirror", "demote", "--topics", TOPICS)
                 self.cut_over(mirror, home.connection())
                 self.assertEqual(offsets_of_groups(standby), offsets_of_groups(home))
+                self.assertEqual(settings_of_queue(standby), settings_of_queue(home))
             for stored in (read_with_python(away, home.history.topics), read_with_kafka(away, home.history.topics)):
                 expect_no_findings(compare(home.history, stored), "the standby")
 

@@ -194,17 +194,6 @@ class CutOverTest(MirrorCase):
         with jangada.Worker(self.here, self.name, self.name) as worker:
             self.assertEqual(worker.poll(PATIENCE).offset, 6)
 
-    def test_promote_says_how_many_finished_jobs_a_queue_repeats(self):
-        self.there.create_topic(self.name)
-        self.fill(5)
-        with jangada.Worker(self.there, self.name, self.name, max_in_flight=5) as worker:
-            jobs = [worker.poll(PATIENCE) for _ in range(5)]
-            for job in jobs[1:]:
-                job.ack().result(PATIENCE)
-        with self.mirror() as mirror:
-            mirror.await_ends(self.ends())
-            self.assertEqual(mirror.promote()["notes"], [f"queue '{self.name}' may repeat up to 4 finished jobs"])
-
     def test_a_closed_source_shows_no_secret_and_plan_says_what_it_cannot_see(self):
         source = self.enterContext(ClosedCluster(nodes=1, settings=SETTINGS))
         user = source.user("mirror")

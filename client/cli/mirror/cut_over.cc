@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -10,6 +11,7 @@
 #include "base/printable.h"
 #include "client/cli/parser/values.h"
 #include "client/mirror/group_copy.h"
+#include "client/mirror/queue_losses.h"
 #include "client/mirror/readiness.h"
 #include "client/mirror/source/rules.h"
 #include "client/mirror/verifier.h"
@@ -47,16 +49,14 @@ class Promotion {
   Promotion(const Context& context, const MirrorOptions& options, const MirrorSetup& setup)
       : context_(context), options_(options), setup_(setup) {}
 
-  Result<CutOver> Run(const CutOverTimes& times) {
-    TRY(AwaitQuiet(times));
+  Result<CutOver> Run(const CutOverOptions& cut_over) {
+    TRY(AwaitQuiet(cut_over));
     TRY(CheckSeesGroups());
     TRY(CompareLastRecords());
+    TRY(CheckQueuesAreDrained(cut_over.allows_undrained_queues));
     TRY(NoteLateStarts());
     TRY(CopySettings());
-    for (mirror::SourceGroup group : view_.groups.groups) {
-      if (group.is_queue) SkipFinishedJobs(group);
-      TRY(CopyPositions(group));
-    }
+    for (const mirror::SourceGroup& group : view_.groups.groups) TRY(CopyPositions(group));
     TRY(CheckGroupsWithinCopies());
     TRY_ASSIGN(const std::vector<std::string> early, AwaitMovedEnds());
     if (!early.empty()) return NotPromoted(early);
@@ -86,9 +86,9 @@ class Promotion {
   }
 
   /// A source that is quiet by the deadline gets the time to prove it.
-  Status AwaitQuiet(const CutOverTimes& times) {
+  Status AwaitQuiet(const CutOverOptions& cut_over) {
     Progress progress(context_.output);
-    const int64_t deadline_us = NowUs() + times.wait.ms * 1000;
+    const int64_t deadline_us = NowUs() + cut_over.wait.ms * 1000;
     std::optional<int64_t> quiet_since_us;
     for (bool has_looked = false;; has_looked = true, never_.Pause(kLookAtCutOverUs)) {
       Result<mirror::CutOverView> view =
@@ -114,7 +114,7 @@ class Promotion {
         continue;
       }
       if (!quiet_since_us) quiet_since_us = NowUs();
-      const int64_t left_ms = times.quiet.ms - (NowUs() - *quiet_since_us) / 1000;
+      const int64_t left_ms = cut_over.quiet.ms - (NowUs() - *quiet_since_us) / 1000;
       if (left_ms <= 0 || view_.cluster.topics.empty()) return {};
       progress.Show("the copies are complete; the source must stay quiet for " +
                     AgeText(left_ms + 999));
@@ -172,19 +172,21 @@ class Promotion {
     return {};
   }
 
-  /// A start offset may trail what its queue has finished. The source is quiet, so a queue without
-  /// unfinished jobs has finished all up to the end.
-  void SkipFinishedJobs(mirror::SourceGroup& queue) {
-    int64_t repeated = 0;
-    for (auto& [where, position] : queue.positions) {
-      const auto end = view_.ends.find(where);
-      if (end == view_.ends.end() || position.offset < 0) continue;
-      if (position.unfinished == 0) position.offset = end->second;
-      repeated += end->second - position.offset - std::max<int64_t>(position.unfinished, 0);
+  Status CheckQueuesAreDrained(bool allows_undrained) {
+    std::vector<std::string> losses;
+    for (mirror::SourceGroup& group : view_.groups.groups) {
+      if (!group.is_queue) continue;
+      mirror::SkipFinishedJobs(group, view_.ends);
+      std::ranges::move(mirror::LossesOfQueue(group, view_.ends), std::back_inserter(losses));
     }
-    if (repeated <= 0) return;
-    done_.notes.push_back("queue '" + queue.name + "' may repeat up to " +
-                          Counted(repeated, "finished job"));
+    done_.notes.insert(done_.notes.end(), losses.begin(), losses.end());
+    if (losses.empty() || allows_undrained) return {};
+    Error refusal = NotPromoted(losses);
+    refusal.message +=
+        ". Drain the queue at the source: run its workers until `jangada queue describe` shows no "
+        "waiting or delayed job, and redrive or discard what `jangada queue dead` lists. Or accept "
+        "this with --allow-undrained-queues";
+    return refusal;
   }
 
   Status CopyPositions(const mirror::SourceGroup& group) {
@@ -252,8 +254,8 @@ class Promotion {
 }  // namespace
 
 Result<CutOver> PromoteChecked(const Context& context, const MirrorOptions& options,
-                               const MirrorSetup& setup, const CutOverTimes& times) {
-  return Promotion(context, options, setup).Run(times);
+                               const MirrorSetup& setup, const CutOverOptions& cut_over) {
+  return Promotion(context, options, setup).Run(cut_over);
 }
 
 Status AwaitGenerations(const Context& context, const MirrorSetup& setup,

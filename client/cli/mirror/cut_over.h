@@ -11,9 +11,10 @@
 
 namespace jangada::client {
 
-struct CutOverTimes {
+struct CutOverOptions {
   Duration wait{60'000};
   Duration quiet{10'000};
+  bool allows_undrained_queues = false;
 };
 
 struct CutOver {
@@ -26,7 +27,7 @@ struct CutOver {
 /// kFailedPrecondition: nothing was promoted, and the obstacles are printed. kDataCorrupt: the
 /// topics are promoted, but the source took records meanwhile.
 Result<CutOver> PromoteChecked(const Context& context, const MirrorOptions& options,
-                               const MirrorSetup& setup, const CutOverTimes& times);
+                               const MirrorSetup& setup, const CutOverOptions& cut_over);
 
 /// Returns once each partition of these topics has the generation of its topic in its log.
 Status AwaitGenerations(const Context& context, const MirrorSetup& setup,

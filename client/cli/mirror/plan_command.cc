@@ -87,7 +87,7 @@ Status PlanGroups(const MirrorSetup& setup, mirror::Source& source,
     plan.groups.push_back(group.name);
     if (!group.is_queue) continue;
     plan.warnings.push_back("queue '" + group.name +
-                            "' gets no setting but share.auto.offset.reset, and repeats the jobs "
+                            "' must be drained before `promote`, or it repeats the finished jobs "
                             "after its oldest unfinished one");
   }
   for (const auto& [group, unread] : read.unread) plan.warnings.push_back(unread.message);

@@ -14,7 +14,7 @@ namespace {
 
 struct PromoteOptions {
   MirrorOptions mirror;
-  CutOverTimes times;
+  CutOverOptions cut_over;
   bool source_lost = false;
 };
 
@@ -45,8 +45,9 @@ Status PromoteMirrors(const Context& context, const PromoteOptions& options) {
   }
   TRY_ASSIGN(const MirrorSetup setup, MirrorSetup::Make(context, options.mirror));
   TRY_ASSIGN(const CutOver done,
-             options.source_lost ? PromoteWithoutSource(context, options.mirror, setup)
-                                 : PromoteChecked(context, options.mirror, setup, options.times));
+             options.source_lost
+                 ? PromoteWithoutSource(context, options.mirror, setup)
+                 : PromoteChecked(context, options.mirror, setup, options.cut_over));
   std::string sentence =
       done.listed_notes + "promoted " + Counted(std::ssize(done.topics), "topic");
   if (done.groups > 0) sentence += " with the offsets of " + Counted(done.groups, "group");
@@ -86,7 +87,8 @@ Command MirrorPromoteRow() {
               "running. It requires "
               "equal topics, partitions, ends and last records, no open transaction, no member in "
               "a group that reads "
-              "the topics, and a source that stays quiet. Then it copies the settings and the "
+              "the topics, no queue that would repeat finished jobs or lose dead ones, "
+              "and a source that stays quiet. Then it copies the settings and the "
               "groups' offsets once "
               "more and promotes. "
               "It exits with 1 if the source has taken a record meanwhile.",
@@ -96,12 +98,16 @@ Command MirrorPromoteRow() {
                       GroupsOption(&options->mirror),
                       {.names = "--wait",
                        .value = "TIME",
-                       .target = &options->times.wait,
+                       .target = &options->cut_over.wait,
                        .help = "For so long an obstacle may last"},
                       {.names = "--quiet",
                        .value = "TIME",
-                       .target = &options->times.quiet,
+                       .target = &options->cut_over.quiet,
                        .help = "For so long nothing may change at the source"},
+                      {.names = "--allow-undrained-queues",
+                       .target = &options->cut_over.allows_undrained_queues,
+                       .help = "Accept that queues repeat the finished jobs after their oldest "
+                               "unfinished one, and forget their dead jobs"},
                       {.names = "--source-lost",
                        .target = &options->source_lost,
                        .help = "Check nothing. It says how old the copies and the groups' offsets "

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/cluster/queue_config.h"
 #include "server/kafka/protocol/messages/09_offset_fetch.h"
 #include "server/kafka/protocol/messages/10_find_coordinator.h"
 #include "server/kafka/protocol/messages/15_describe_groups.h"
@@ -41,7 +40,8 @@ Result<Positions> ReadCommittedOffsets(SourceConnection& coordinator, const std:
 }
 
 Result<Positions> ReadStartOffsets(SourceConnection& coordinator, const std::string& group) {
-  const kafka::DescribeShareGroupOffsetsRequest request{{{group, std::nullopt}}};
+  const kafka::DescribeShareGroupOffsetsRequest request{.groups = {{group, std::nullopt}},
+                                                        .counts_dead = true};
   TRY_ASSIGN(const auto response, coordinator.Call(request, {0, 1}));
   Positions positions;
   for (const auto& answered : response.groups) {
@@ -49,8 +49,8 @@ Result<Positions> ReadStartOffsets(SourceConnection& coordinator, const std::str
     for (const auto& topic : answered.topics) {
       for (const auto& partition : topic.partitions) {
         TRY(CheckCode(partition.error_code));
-        positions[{topic.name, partition.index}] = {.offset = partition.start_offset,
-                                                    .unfinished = partition.lag};
+        positions[{topic.name, partition.index}] = {
+            .offset = partition.start_offset, .unfinished = partition.lag, .dead = partition.dead};
       }
     }
   }
@@ -58,16 +58,12 @@ Result<Positions> ReadStartOffsets(SourceConnection& coordinator, const std::str
 }
 
 /// Empty where the ACLs do not allow it.
-Result<std::string> ReadStartRule(SourceConnection& broker, const std::string& queue) {
+Result<QueueSettings> ReadQueueSettings(SourceConnection& broker, const std::string& queue) {
   kafka::DescribeConfigsRequest request;
   request.resources.push_back({kafka::ResourceType::kGroup, queue, std::nullopt});
   TRY_ASSIGN(const auto response, broker.Call(request, {1, 4}));
-  for (const auto& result : response.results) {
-    for (const auto& config : result.configs) {
-      if (config.name == server::kQueueStartKey) return config.value.value_or("");
-    }
-  }
-  return std::string();
+  if (response.results.empty()) return QueueSettings();
+  return QueueSettingsToCopy(response.results.front().configs);
 }
 
 /// Before Kafka 2.6 the list of groups has no states.
@@ -101,7 +97,7 @@ Result<SourceGroup> ReadListed(SourceConnection& coordinator, const SourceCluste
   if (group.positions.empty()) return group;
   TRY_ASSIGN(group.has_members, HasMembers(coordinator, group.name, listed.group_state));
   if (group.is_queue) {
-    TRY_ASSIGN(group.start_rule, ReadStartRule(coordinator, group.name));
+    TRY_ASSIGN(group.settings, ReadQueueSettings(coordinator, group.name));
   }
   return group;
 }
@@ -261,9 +257,9 @@ Result<std::vector<SourceGroup>> ReadConfiguredQueues(Source& source, const Name
   TRY_ASSIGN(const std::vector<std::string> configured, source.ConfiguredGroups());
   for (const std::string& name : configured) {
     if (!names.Matches(name) || known.contains(name)) continue;
-    TRY_ASSIGN(const std::string rule, ReadStartRule(source.NewestBroker(), name));
-    if (!rule.empty() && rule != "latest")
-      queues.push_back({.name = name, .is_queue = true, .start_rule = rule});
+    TRY_ASSIGN(QueueSettings settings, ReadQueueSettings(source.NewestBroker(), name));
+    if (std::ranges::any_of(settings, [](const auto& one) { return one.second.has_value(); }))
+      queues.push_back({.name = name, .is_queue = true, .settings = std::move(settings)});
   }
   return queues;
 }

@@ -3,11 +3,13 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "client/mirror/name_pattern.h"
+#include "client/mirror/source/queue_settings.h"
 #include "client/mirror/source/source.h"
 
 namespace jangada::client::mirror {
@@ -22,6 +24,7 @@ struct GroupPosition {
   /// At the source: the offset that the group has committed, where the records before it were lost
   /// and `offset` is where that loss began; else -1.
   int64_t lost_offset = -1;
+  std::optional<int64_t> dead = {};  // at the source: of a queue's jobs, if it counts them
 
   friend bool operator==(const GroupPosition& a, const GroupPosition& b) {
     return a.offset == b.offset && a.metadata == b.metadata;
@@ -35,7 +38,7 @@ struct SourceGroup {
   bool is_queue = false;  // a share group; its positions are start offsets
   bool has_members = false;
   Positions positions = {};
-  std::string start_rule = {};  // a queue's share.auto.offset.reset; empty: it may not be read
+  QueueSettings settings = {};  // of a queue; empty: they may not be read
   friend bool operator==(const SourceGroup&, const SourceGroup&) = default;
 };
 
@@ -55,8 +58,8 @@ struct SourceGroups {
 SourceGroups ReadGroups(Source& source, const SourceCluster& cluster, const NamePattern& names,
                         bool stable);
 
-/// The queues that are to begin before the end of a topic, without positions. They need not have
-/// had a worker yet. Those in `known` are left out.
+/// The queues that have settings of their own, without positions. They need not have had a worker
+/// yet. Those in `known` are left out.
 Result<std::vector<SourceGroup>> ReadConfiguredQueues(Source& source, const NamePattern& names,
                                                       const std::set<std::string>& known);
 

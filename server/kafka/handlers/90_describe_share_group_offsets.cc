@@ -1,6 +1,7 @@
 // DescribeShareGroupOffsets, key 90, v0 and v1, at any node: the first unfinished offset of each
 // partition, and from v1 on how many records are unfinished. Both are -1 where the queue does not
-// read the partition, or its leader has not answered.
+// read the partition, or its leader has not answered. A mirror may also ask how many records are
+// dead (kDeadRecordsTag).
 #include <algorithm>
 #include <utility>
 
@@ -27,7 +28,7 @@ std::vector<TopicIndexes> ShownPartitions(const QueueSurvey& survey, const Gate&
 }
 
 ShareOffsets::Topic ShareOffsetsOf(const TopicIndexes& asked, const QueueSurvey& survey,
-                                   const Broker& broker, Gate& gate) {
+                                   bool counts_dead, const Broker& broker, Gate& gate) {
   if (!gate.AllowsTopic(asked.name)) {
     return RefusePartitions<ShareOffsets::Topic>(asked, Code::kTopicAuthorizationFailed);
   }
@@ -42,6 +43,7 @@ ShareOffsets::Topic ShareOffsetsOf(const TopicIndexes& asked, const QueueSurvey&
     if (found == survey.backlogs.end() || place(*found) != wanted) continue;
     partition.start_offset = found->start_offset;
     partition.lag = found->unfinished();
+    if (counts_dead) partition.dead = found->dead;
     partition.leader_epoch =
         broker.KnownLeaderOf({asked.name, index}).value_or(KnownLeader()).epoch;
   }
@@ -57,12 +59,13 @@ void HandleDescribeShareGroupOffsets(Call<DescribeShareGroupOffsetsRequest> call
   auto answer = [gate = Gate(call)](Call<DescribeShareGroupOffsetsRequest>& asked,
                                     QueueSurveys surveys) mutable {
     ShareOffsets response;
+    const bool counts_dead = asked.request.counts_dead.value_or(false);
     for (const auto& wanted : asked.request.groups) {
       const QueueSurvey& survey = surveys[wanted.group_id];
       ShareOffsets::Group& group = response.groups.emplace_back();
       group.group_id = wanted.group_id;
       for (const TopicIndexes& topic : wanted.topics.value_or(ShownPartitions(survey, gate))) {
-        group.topics.push_back(ShareOffsetsOf(topic, survey, asked.broker(), gate));
+        group.topics.push_back(ShareOffsetsOf(topic, survey, counts_dead, asked.broker(), gate));
       }
     }
     asked.Answer(response);

@@ -7,6 +7,10 @@
 
 namespace jangada::server::kafka {
 
+/// Jangada's own tagged field, by which a mirror asks for the number of dead records. Kafka numbers
+/// its tags from 0, and ignores those that it does not know.
+inline constexpr uint64_t kDeadRecordsTag = 19'001;
+
 struct DescribeShareGroupOffsetsResponse {
   struct Partition {
     int32_t index = 0;
@@ -15,9 +19,11 @@ struct DescribeShareGroupOffsetsResponse {
     int64_t lag = -1;
     Code error_code = Code::kNone;
     std::optional<std::string> error_message;
+    std::optional<int64_t> dead = {};  // that can be redriven; only if the request counts them
     static void Fields(auto& m, auto& v) {
       v(m.index), v(m.start_offset), v(m.leader_epoch), v(m.lag, {.since = 1}), v(m.error_code);
       v(m.error_message, {.nullable_since = 0});
+      v.Tagged(kDeadRecordsTag, m.dead);
     }
   };
   struct Topic {
@@ -53,7 +59,8 @@ struct DescribeShareGroupOffsetsRequest {
   };
 
   std::vector<Group> groups;
-  static void Fields(auto& m, auto& v) { v(m.groups); }
+  std::optional<bool> counts_dead = {};
+  static void Fields(auto& m, auto& v) { v(m.groups), v.Tagged(kDeadRecordsTag, m.counts_dead); }
 };
 
 }  // namespace jangada::server::kafka
