@@ -116,10 +116,11 @@ void LocalQueues::AppendLetters(queue_calls::Letters letters, Callback<Result<Qu
     if (partition == nullptr || partition->in_trash()) {
       return done(Error{ErrorCode::kNotLeader, "the letters' partition is not led by that node"});
     }
-    partition->Append({.batch = std::move(letters.batch), .timeout_us = kLettersTimeoutUs},
-                      [done = std::move(done)](const Result<ProduceResult>& produced) mutable {
-                        produced.ok() ? done(QueueOutcome()) : done(produced.error());
-                      });
+    partition->AppendDeadLetters(
+        {.batch = std::move(letters.batch), .timeout_us = kLettersTimeoutUs},
+        [done = std::move(done)](const Result<ProduceResult>& produced) mutable {
+          produced.ok() ? done(QueueOutcome()) : done(produced.error());
+        });
   });
 }
 

@@ -101,6 +101,7 @@ void QueueCoordinator::Bind(Call call) {
     change.configs = {{kQueueStartKey, "earliest"},
                       {kQueueIsolationKey, "read_committed"},
                       {"share.retry.backoff.ms", "10000"},  // five attempts span 150 s
+                      // The default, except on a leader of 0.6.0.
                       {"share.deliver.at.enable", "true"}};
   }
   auto on_bound = [this, topics = change.topics,

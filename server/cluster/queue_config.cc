@@ -83,7 +83,7 @@ constexpr auto kSettings = std::to_array<Setting>({
      "The topic that gets a letter for each dead record."},
     {kQueueStartKey, "latest", "latest, earliest, or a duration such as by_duration:PT12H",
      SetStart, "Where the queue begins in a topic that it reads for the first time."},
-    {"share.deliver.at.enable", "false", kBoolean, SetBoolean<&C::heeds_deliver_at>,
+    {"share.deliver.at.enable", "true", kBoolean, SetBoolean<&C::heeds_deliver_at>,
      "Whether records wait for the time in their header jangada-deliver-at."},
     {"share.delivery.count.limit", "5", "a number from 1 to 10000",
      SetInteger<&C::delivery_limit, 1, 10'000>, "A record is dead after so many deliveries."},

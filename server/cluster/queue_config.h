@@ -34,7 +34,7 @@ struct QueueConfig {
   int64_t heartbeat_interval_ms = 5'000;
   int64_t backoff_ms = 0;
   int64_t max_backoff_ms = 300'000;
-  bool heeds_deliver_at = false;
+  bool heeds_deliver_at = true;
   std::string dead_letter_topic = {};
   bool copies_dead_records = false;
 

@@ -14,8 +14,14 @@ jangada_library(jangada_partition
           queues/local_read_fallback.cc queues/partition_queues.cc queues/queue_leader.cc queues/queue_states.cc
           queues/redriver.cc queues/settle_journal.cc queues/unpacked_batch.cc queues/watchers.cc
           queues/backlog_trend.cc queues/longest_delay.cc queues/run_counts.cc
-  PUBLIC jangada_bucket jangada_replication jangada_cluster jangada_workers jangada_quotas
+  PUBLIC jangada_bucket jangada_replication jangada_cluster jangada_due_dates jangada_workers jangada_quotas
   PRIVATE jangada_cleaner jangada_record_batch jangada_log jangada_visible_batches)
+
+# The latest due date that retention allows, which the gRPC API also asks for workers.
+jangada_library(jangada_due_dates
+  SOURCES queues/due_dates.cc
+  PUBLIC jangada_cluster
+  PRIVATE jangada_record_batch)
 
 # What the gRPC API makes of a fetch.
 jangada_library(jangada_visible_batches

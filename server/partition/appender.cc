@@ -23,6 +23,27 @@ Error Keyless(int32_t place) {
               "each record a key"};
 }
 
+/// How many records have the fault that RefusalOfRecords names.
+int32_t RefusedRecords(const BatchValidator::Checked& checked) {
+  if (checked.stamps.refused > 0 || !checked.due_dates) return checked.stamps.refused;
+  return checked.due_dates->refused();
+}
+
+/// Also names the records in `request`. REQUIRES: RefusedRecords(checked) > 0.
+Error RefusalOfRecords(const BatchValidator::Checked& checked, const TopicConfig& config,
+                       const ProduceRequest& request) {
+  const storage::StampCheck& stamps = checked.stamps;
+  if (stamps.refused == 0 && checked.due_dates) {
+    return checked.due_dates->Refusal();
+  }
+  if (!stamps.keyless.empty()) {
+    if (request.keyless != nullptr) *request.keyless = stamps.keyless;
+    return Keyless(stamps.keyless.front());
+  }
+  if (request.mistimed != nullptr) *request.mistimed = PlacesOf(stamps);
+  return Mistimed(config, stamps);
+}
+
 AppendOutcome WaitOrRefuse(const ValidBatch& batch, const Error& refusal) {
   return IsTransientRefusal(refusal) ? AppendOutcome::kMustWait : RefuseBatch(batch, refusal);
 }
@@ -65,12 +86,12 @@ void Appender::OnLeadershipLost() {
 
 // ---- from a request to its proposal ----
 
-void Appender::Append(ProduceRequest request, ProduceCall::Done done) {
+void Appender::Append(ProduceRequest request, DueDates due_dates, ProduceCall::Done done) {
   // About to lead, it has them wait: those that come later must not be taken before them.
   const Status ready = replica_.CheckReadyLeader();
   if (!ready.ok() && !IsTransientRefusal(ready.error())) return done(ready.error());
   auto call = std::make_shared<ProduceCall>(core_.executor(), request.timeout_us, std::move(done));
-  validator_.Validate(std::move(request), std::move(call));
+  validator_.Validate(std::move(request), due_dates, std::move(call));
 }
 
 void Appender::OnValidated(ProduceRequest request, std::shared_ptr<ProduceCall> call,
@@ -78,7 +99,6 @@ void Appender::OnValidated(ProduceRequest request, std::shared_ptr<ProduceCall> 
   const Status ready = replica_.CheckReadyLeader();  // the workers may have taken a while
   if (!ready.ok() && !IsTransientRefusal(ready.error())) return call->Answer(ready.error());
   const Result<storage::BatchHeader>& header = checked.header;
-  const storage::StampCheck& stamps = checked.stamps;
   if (!header.ok()) {
     refusing_topics::OnRefused(core_.where().topic, header.error().code, core_.context().DateMs());
     return call->Answer(header.error());
@@ -103,19 +123,17 @@ void Appender::OnValidated(ProduceRequest request, std::shared_ptr<ProduceCall> 
                          .adds = request.transaction->adds});
   }
   valid.call = std::move(call);
-  if (ready.ok() && valid.producer && (stamps.refused > 0 || !waiting_.empty())) {
+  const int32_t refused = RefusedRecords(checked);
+  if (ready.ok() && valid.producer && (refused > 0 || !waiting_.empty())) {
     const auto verdict = proposer_.Check(*valid.producer);
     if (IsRepetition(valid, verdict)) {
       AnswerRepetition(valid, *verdict);
       return;
     }
   }
-  if (stamps.refused > 0) {
-    const bool keyless = !stamps.keyless.empty();
-    if (keyless && request.keyless != nullptr) *request.keyless = stamps.keyless;
-    if (!keyless && request.mistimed != nullptr) *request.mistimed = PlacesOf(stamps);
-    Error refusal = keyless ? Keyless(stamps.keyless.front()) : Mistimed(core_.config(), stamps);
-    if (stamps.refused == valid.record_count) refusal.reason = ErrorReason::kEveryRecordRefused;
+  if (refused > 0) {
+    Error refusal = RefusalOfRecords(checked, core_.config(), request);
+    if (refused == valid.record_count) refusal.reason = ErrorReason::kEveryRecordRefused;
     refusing_topics::OnRefused(core_.where().topic, refusal.code, core_.context().DateMs());
     return valid.call->Answer(refusal);
   }

@@ -25,7 +25,7 @@ class Appender {
   Appender& operator=(const Appender&) = delete;
 
   /// See Partition::Append.
-  void Append(ProduceRequest request, ProduceCall::Done done);
+  void Append(ProduceRequest request, DueDates due_dates, ProduceCall::Done done);
 
   /// It appends the beginnings and the markers of transactions.
   Participant& participant() { return participant_; }

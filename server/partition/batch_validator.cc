@@ -6,6 +6,7 @@
 
 #include "base/turn_clock.h"
 #include "server/partition/timestamp_limits.h"
+#include "storage/record_batch/records.h"
 
 namespace jangada::server {
 namespace {
@@ -20,8 +21,14 @@ constexpr int32_t kFewRecords = 4'096;
 
 BatchValidator::Checked CheckRecords(BatchValidator::Checked batch,
                                      const storage::BatchLimits& limits) {
-  batch.header =
-      storage::ValidateBatch(batch.bytes.view(), limits, /*decompress=*/true, &batch.stamps);
+  const std::string_view bytes = batch.bytes.view();
+  if (batch.due_dates) {
+    batch.header = storage::ValidateAndVisitHeaders(
+        bytes, limits, &batch.stamps,
+        std::bind_front(&queues::DueDateCheck::Add, &*batch.due_dates));
+  } else {
+    batch.header = storage::ValidateBatch(bytes, limits, /*decompress=*/true, &batch.stamps);
+  }
   // Retention and searches by time go by the header, and some clients leave this field at -1.
   if (batch.header.ok() && batch.header->max_timestamp_ms != batch.stamps.greatest_ms) {
     batch.bytes =
@@ -42,31 +49,35 @@ BatchValidator::~BatchValidator() {
   }
 }
 
-void BatchValidator::Validate(ProduceRequest request, std::shared_ptr<ProduceCall> call) {
+void BatchValidator::Validate(ProduceRequest request, DueDates due_dates,
+                              std::shared_ptr<ProduceCall> call) {
   const CallerKey caller = request.caller;
   const bool is_first = !queues_.contains(caller);
-  if (std::optional<Checked> checked = is_first ? CheckIfCheap(request.batch) : std::nullopt) {
+  if (std::optional<Checked> checked =
+          is_first ? CheckIfCheap(request.batch, due_dates) : std::nullopt) {
     request.batch = {};
     return next_(std::move(request), std::move(call), *std::move(checked));
   }
   call->SetWaits(true);
   call->ArmTimer();
-  queues_[caller].push_back({std::move(request), std::move(call)});
+  queues_[caller].push_back({std::move(request), due_dates, std::move(call)});
   if (is_first) CheckFirstOf(caller);
 }
 
-BatchValidator::Checked BatchValidator::Unchecked(Bytes batch) const {
-  Checked unchecked{.bytes = std::move(batch),
-                    .stamps = StampsToCheck(core_.config(), core_.context().DateMs())};
+BatchValidator::Checked BatchValidator::Unchecked(Bytes batch, DueDates due_dates) const {
+  const int64_t now_ms = core_.context().DateMs();
+  Checked unchecked{.bytes = std::move(batch), .stamps = StampsToCheck(core_.config(), now_ms)};
   unchecked.stamps.needs_keys = core_.config().compacts;
+  if (due_dates == DueDates::kChecked) unchecked.due_dates.emplace(core_.config(), now_ms);
   return unchecked;
 }
 
-std::optional<BatchValidator::Checked> BatchValidator::CheckIfCheap(const Bytes& batch) const {
+std::optional<BatchValidator::Checked> BatchValidator::CheckIfCheap(const Bytes& batch,
+                                                                    DueDates due_dates) const {
   const storage::BatchLimits limits = BatchLimitsOf(core_.config());
   const auto header = storage::ReadBatchHeader(batch.view());
   if (core_.options().workers == nullptr || !header.ok() || batch.size() > limits.max_batch_bytes) {
-    return CheckRecords(Unchecked(batch), limits);
+    return CheckRecords(Unchecked(batch, due_dates), limits);
   }
   const bool is_plain = header->compression() == storage::Compression::kNone;
   if (batch.size() > (is_plain ? kCheapPlainBytes : kCheapCompressedBytes) ||
@@ -76,8 +87,9 @@ std::optional<BatchValidator::Checked> BatchValidator::CheckIfCheap(const Bytes&
   if ((!is_plain || header->record_count > kFewRecords) && TurnClock::IsOverBudget()) {
     return std::nullopt;
   }
-  Checked checked = CheckRecords(Unchecked(batch), {.max_batch_bytes = batch.size(),
-                                                    .max_expanded_bytes = kCheapExpandedBytes});
+  Checked checked =
+      CheckRecords(Unchecked(batch, due_dates),
+                   {.max_batch_bytes = batch.size(), .max_expanded_bytes = kCheapExpandedBytes});
   // With these limits a failure says nothing of a compressed batch.
   if (!is_plain && !checked.header.ok()) return std::nullopt;
   return checked;
@@ -92,7 +104,7 @@ void BatchValidator::CheckFirstOf(CallerKey caller) {
   }
   RunAside(
       core_.options().workers, caller, core_.executor(),
-      [batch = Unchecked(std::exchange(queue.front().request.batch, {})),
+      [batch = Unchecked(std::exchange(queue.front().request.batch, {}), queue.front().due_dates),
        limits = BatchLimitsOf(core_.config())]() mutable {
         return CheckRecords(std::move(batch), limits);
       },

@@ -4,6 +4,7 @@
 // those. On the partition's shard.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
@@ -13,10 +14,14 @@
 #include "base/workers.h"
 #include "server/partition/partition_core.h"
 #include "server/partition/produce_call.h"
+#include "server/partition/queues/due_dates.h"
 #include "server/partition/requests.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::server {
+
+/// Whether a batch is refused for a job that is due later than its topic keeps it.
+enum class DueDates : uint8_t { kIgnored, kChecked };
 
 class BatchValidator {
  public:
@@ -25,6 +30,7 @@ class BatchValidator {
     Bytes bytes;  // the batch, with the true max timestamp in its header
     Result<storage::BatchHeader> header = storage::BatchHeader();
     storage::StampCheck stamps = {};
+    std::optional<queues::DueDateCheck> due_dates = {};  // only with DueDates::kChecked
   };
   /// Gets the batches of each caller in the order of Validate. The request's own batch is empty.
   using Next = std::function<void(ProduceRequest, std::shared_ptr<ProduceCall>, Checked)>;
@@ -36,17 +42,18 @@ class BatchValidator {
   BatchValidator& operator=(const BatchValidator&) = delete;
 
   /// A batch whose time runs out before it is checked is answered as not written.
-  void Validate(ProduceRequest request, std::shared_ptr<ProduceCall> call);
+  void Validate(ProduceRequest request, DueDates due_dates, std::shared_ptr<ProduceCall> call);
 
  private:
   struct Queued {
     ProduceRequest request;
+    DueDates due_dates = DueDates::kIgnored;
     std::shared_ptr<ProduceCall> call;
   };
 
-  Checked Unchecked(Bytes batch) const;
+  Checked Unchecked(Bytes batch, DueDates due_dates) const;
   /// nullopt: the batch is for the workers.
-  std::optional<Checked> CheckIfCheap(const Bytes& batch) const;
+  std::optional<Checked> CheckIfCheap(const Bytes& batch, DueDates due_dates) const;
   void CheckFirstOf(CallerKey caller);
   void OnChecked(CallerKey caller, Checked checked);
 

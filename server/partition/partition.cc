@@ -200,7 +200,13 @@ void Partition::UpdateTopic(const std::string& name, bool in_trash) {
 
 void Partition::Append(ProduceRequest request, Callback<Result<ProduceResult>> done) {
   if (core_.is_restoring()) return done(BeingRestored());
-  appender_.Append(std::move(request), std::move(done));
+  const DueDates due_dates = queues_.HeedsDueDates() ? DueDates::kChecked : DueDates::kIgnored;
+  appender_.Append(std::move(request), due_dates, std::move(done));
+}
+
+void Partition::AppendDeadLetters(ProduceRequest request, Callback<Result<ProduceResult>> done) {
+  if (core_.is_restoring()) return done(BeingRestored());
+  appender_.Append(std::move(request), DueDates::kIgnored, std::move(done));
 }
 
 void Partition::Import(ImportRequest request, Callback<Result<ImportResult>> done) {

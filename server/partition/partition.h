@@ -75,6 +75,8 @@ class Partition final : public ReplicatedLog {
   /// producer), those of sequence_errors.h, kThrottled, kDiskFull (surely not done), kTimeout (fate
   /// unknown), kFailedPrecondition (it is a mirror). `request.where` is not looked at.
   void Append(ProduceRequest request, Callback<Result<ProduceResult>> done);
+  /// The same, but never refused for a due date, which a letter only has from its dead record.
+  void AppendDeadLetters(ProduceRequest request, Callback<Result<ProduceResult>> done);
 
   /// Appends a source's batches at their offsets, if the log ends at `request.expected_end`, and
   /// answers once they are applied. kFailedPrecondition: it is no mirror. kUnknownTopic: it has

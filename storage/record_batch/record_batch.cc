@@ -41,12 +41,16 @@ Status CheckAttributes(const BatchHeader& header) {
   return {};
 }
 
-Status CheckRecords(std::string_view records, const BatchHeader& header, StampCheck* stamps) {
+/// A template, so that a visitor that does nothing costs nothing.
+template <class Visit>
+Status CheckRecords(std::string_view records, const BatchHeader& header, StampCheck* stamps,
+                    Visit visit) {
   constexpr int64_t kNoTimestamp = -1;
   RecordWalker walker(records, header);
   for (;;) {
     TRY_ASSIGN(const RecordView* record, walker.Next());
     if (record == nullptr) return {};
+    visit(header, *record);
     if (stamps == nullptr) continue;
     const bool is_keyless = stamps->needs_keys && !record->key;
     if (is_keyless && stamps->keyless.size() < StampCheck::kMostFound) {
@@ -60,6 +64,38 @@ Status CheckRecords(std::string_view records, const BatchHeader& header, StampCh
     if (!is_mistimed || stamps->found.size() >= StampCheck::kMostFound) continue;
     stamps->found.push_back({record->offset_delta, stamp});
   }
+}
+
+template <class Visit>
+Result<BatchHeader> Validate(std::string_view batch, const BatchLimits& limits, bool decompress,
+                             StampCheck* stamps, Visit visit) {
+  if (batch.size() > limits.max_batch_bytes) {
+    return Error{ErrorCode::kRecordTooLarge, "the batch has " + std::to_string(batch.size()) +
+                                                 " bytes, more than the limit of " +
+                                                 std::to_string(limits.max_batch_bytes) +
+                                                 "; send smaller batches, or raise the topic's "
+                                                 "max.message.bytes"};
+  }
+  TRY_ASSIGN(const BatchHeader header, CheckFrame(batch));
+  TRY(CheckAttributes(header));
+  if (header.record_count <= 0 || header.last_offset_delta != header.record_count - 1) {
+    return Corrupt("it declares " + std::to_string(header.record_count) +
+                   " records and a last offset delta of " +
+                   std::to_string(header.last_offset_delta));
+  }
+  const std::string_view records = batch.substr(kBatchHeaderSize);
+  const size_t max_decompressed =
+      std::max(limits.max_expanded_bytes, limits.max_batch_bytes * kMaxCompressionRatio);
+  if (header.compression() == Compression::kNone) {
+    TRY(CheckRecords(records, header, stamps, visit));
+  } else if (decompress) {
+    TRY_ASSIGN(const std::string plain,
+               Decompress(header.compression(), records, max_decompressed));
+    TRY(CheckRecords(plain, header, stamps, visit));
+  } else if (static_cast<size_t>(header.record_count) > max_decompressed / kSmallestRecord) {
+    return Corrupt("it declares more records than its bytes can hold");
+  }
+  return header;
 }
 
 /// Writes the CRC of what the batch now holds.
@@ -114,33 +150,15 @@ Result<BatchHeader> CheckFrame(std::string_view batch) {
 
 Result<BatchHeader> ValidateBatch(std::string_view batch, const BatchLimits& limits,
                                   bool decompress, StampCheck* stamps) {
-  if (batch.size() > limits.max_batch_bytes) {
-    return Error{ErrorCode::kRecordTooLarge, "the batch has " + std::to_string(batch.size()) +
-                                                 " bytes, more than the limit of " +
-                                                 std::to_string(limits.max_batch_bytes) +
-                                                 "; send smaller batches, or raise the topic's "
-                                                 "max.message.bytes"};
-  }
-  TRY_ASSIGN(const BatchHeader header, CheckFrame(batch));
-  TRY(CheckAttributes(header));
-  if (header.record_count <= 0 || header.last_offset_delta != header.record_count - 1) {
-    return Corrupt("it declares " + std::to_string(header.record_count) +
-                   " records and a last offset delta of " +
-                   std::to_string(header.last_offset_delta));
-  }
-  const std::string_view records = batch.substr(kBatchHeaderSize);
-  const size_t max_decompressed =
-      std::max(limits.max_expanded_bytes, limits.max_batch_bytes * kMaxCompressionRatio);
-  if (header.compression() == Compression::kNone) {
-    TRY(CheckRecords(records, header, stamps));
-  } else if (decompress) {
-    TRY_ASSIGN(const std::string plain,
-               Decompress(header.compression(), records, max_decompressed));
-    TRY(CheckRecords(plain, header, stamps));
-  } else if (static_cast<size_t>(header.record_count) > max_decompressed / kSmallestRecord) {
-    return Corrupt("it declares more records than its bytes can hold");
-  }
-  return header;
+  return Validate(batch, limits, decompress, stamps, [](const BatchHeader&, const RecordView&) {});
+}
+
+Result<BatchHeader> ValidateAndVisitHeaders(std::string_view batch, const BatchLimits& limits,
+                                            StampCheck* stamps, const HeaderVisitor& visit) {
+  return Validate(batch, limits, /*decompress=*/true, stamps,
+                  [&visit](const BatchHeader& header, const RecordView& record) {
+                    if (record.header_count > 0) visit(record, StampOf(header, record));
+                  });
 }
 
 Result<std::vector<Bytes>> SplitBatches(const Bytes& batches) {

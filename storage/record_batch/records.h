@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -56,6 +57,12 @@ inline int64_t StampOf(const BatchHeader& header, const RecordView& record) {
   return static_cast<int64_t>(static_cast<uint64_t>(header.base_timestamp_ms) +
                               static_cast<uint64_t>(record.timestamp_delta_ms));
 }
+
+/// ValidateBatch with `decompress`, which also shows `visit` each record that has headers, and its
+/// timestamp. So a further check need not expand the batch again.
+using HeaderVisitor = std::function<void(const RecordView& record, int64_t timestamp_ms)>;
+Result<BatchHeader> ValidateAndVisitHeaders(std::string_view batch, const BatchLimits& limits,
+                                            StampCheck* stamps, const HeaderVisitor& visit);
 
 /// REQUIRES: `view` came from RecordWalker.
 std::vector<Header> DecodeHeaders(const RecordView& view);

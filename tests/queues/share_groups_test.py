@@ -83,13 +83,13 @@ class ShareGroupsTest(unittest.TestCase):
                          {b"7": (b"header", b"jobs", b"3"), b"8": (b"header", b"jobs", b"1")})
 
     def test_a_record_waits_for_its_date_and_holds_up_no_other(self):
-        self.prepare("dated", settings={"share.deliver.at.enable": "true"})
+        self.prepare("dated")
         worker = self.worker("dated")
         self.produce("dated", ["first"])
         self.work(worker, bool)
         due = time.time() + 2
         self.produce("dated", ["late"], headers={"jangada-deliver-at": str(int(due * 1000) + 1)})
-        self.produce("dated", ["never"], headers={"jangada-deliver-at": str(int(due * 1000) * 2)})
+        self.produce("dated", ["tomorrow"], headers={"jangada-deliver-at": str(int(due * 1000) + 86_400_000)})
         self.produce("dated", ["malformed"], headers={"jangada-deliver-at": "soon"})
         times = {}
         self.work(worker, lambda seen: len(seen) == 2,

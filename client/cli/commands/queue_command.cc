@@ -186,8 +186,8 @@ Command QueueCreateRow() {
       .about = "Create a queue before its first worker comes, or add topics to one",
       .more =
           "The settings are changed first. In a topic that it reads already, the queue stays "
-          "where it is. Unless they are set, a new queue gets share.retry.backoff.ms=10s and "
-          "share.deliver.at.enable=true. The visibility timeout is share.record.lock.duration.ms.",
+          "where it is. Unless they are set, a new queue gets share.retry.backoff.ms=10s. "
+          "The visibility timeout is share.record.lock.duration.ms.",
       .arguments = {QueueArgument(&options->queue),
                     {.names = "TOPIC",
                      .target = &options->topics,

@@ -31,7 +31,7 @@ class QueueDescription:
 
 
 def deliver_at(when: datetime | timedelta) -> dict[str, str]:
-    """The headers of a record that is due at that time, or so long from now, in queues with share.deliver.at.enable."""
+    """The headers of a record that is due at that time, or so long from now, within its topic's retention."""
     if not isinstance(when, datetime | timedelta):
         raise TypeError(f"when is a datetime or a timedelta, not {when!r}")
     seconds = when.timestamp() if isinstance(when, datetime) else time.time() + when.total_seconds()

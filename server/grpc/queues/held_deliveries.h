@@ -25,6 +25,8 @@ class HeldDeliveries {
     TimePoint since;          // its delivery, or the worker's last renewal
     TimePoint locked_at;      // the last time that its lock was known to be fresh
     int64_t delivery_id = 0;  // 0: a former stream has delivered it, and the client has not said
+    int64_t timestamp_ms =
+        -1;  // of its record; -1: it has none, or a former stream has delivered it
 
     /// A former stream has delivered it, and this one has not renewed its lock yet.
     bool is_unclaimed() const { return locked_at == TimePoint(); }

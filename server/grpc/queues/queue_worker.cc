@@ -12,6 +12,7 @@
 #include "server/grpc/forwarding/queue_errors.h"
 #include "server/grpc/queues/delivery_id.h"
 #include "server/grpc/queues/outcomes.h"
+#include "server/partition/queues/due_dates.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -27,6 +28,10 @@ constexpr int64_t kPauseAfterOverdueUs = 2'000'000;
 
 RecordId IdOfDelivery(const v1::ReceiveResponse::Delivery& one) {
   return {{one.topic(), one.partition()}, one.record().offset()};
+}
+
+int64_t TimestampOf(const v1::Record& record) {
+  return record.has_timestamp_ms() ? record.timestamp_ms() : -1;
 }
 
 std::vector<RecordId> IdsOf(
@@ -167,6 +172,8 @@ Status QueueWorker::HandleSettlement(const v1::Settlement& settlement, Settlemen
     ReportFailure(settlement, TopicReplaced());
   } else if (is_overdue && settlement.outcome() != v1::Settlement::RETURN) {
     ReportFailure(settlement, NotHeld());
+  } else if (const Status allowed = CheckDelay(settlement, held); !allowed.ok()) {
+    RefuseDelay(settlement, allowed.error());
   } else {
     if (is_overdue) acquire_at_ = AfterNow(kPauseAfterOverdueUs);
     to_send.emplace_back(settlement)
@@ -174,6 +181,39 @@ Status QueueWorker::HandleSettlement(const v1::Settlement& settlement, Settlemen
   }
   held_.Erase(id);
   return {};
+}
+
+Status QueueWorker::CheckDelay(const v1::Settlement& settlement,
+                               const HeldDeliveries::Held* held) const {
+  const bool comes_again = settlement.outcome() == v1::Settlement::RETRY ||
+                           settlement.outcome() == v1::Settlement::RETURN;
+  if (!comes_again || settlement.delay_ms() == 0) return {};
+  const auto topic = context_.shared.broker.metadata()->FindTopic(settlement.topic());
+  if (topic == nullptr) return {};
+  TRY_ASSIGN(const TopicConfig config, ParseTopicConfig(ValidOverrides(topic->configs)));
+  const int64_t now_ms = context_.shared.broker.DateMs();
+  const queues::DueDateLimit limit(config, now_ms);
+  const int64_t timestamp_ms = held == nullptr ? -1 : held->timestamp_ms;
+  const int64_t due_ms = now_ms + settlement.delay_ms();
+  if (limit.Allows(timestamp_ms, due_ms)) return {};
+  return Invalid("The delay is refused, and the delivery has failed: the job " +
+                 limit.Explain(timestamp_ms, due_ms) +
+                 ". Raise retention.ms, or choose a shorter delay.");
+}
+
+/// Clients forget a job once its settlement is answered. If it were only returned, its worker would
+/// take it and postpone it again without a pause, until retention deletes it unnoticed. As a failed
+/// delivery it waits for the back-off, and in the end it is dead for this reason.
+void QueueWorker::RefuseDelay(const v1::Settlement& settlement, const Error& why) {
+  ReportFailure(settlement, why);
+  v1::Settlement retry = settlement;
+  retry.set_outcome(v1::Settlement::RETRY);
+  retry.clear_delay_ms();
+  const bool keeps_reason =
+      settlement.outcome() == v1::Settlement::RETRY && !settlement.reason().empty();
+  retry.set_reason(
+      CutText(keeps_reason ? settlement.reason() : why.message, kMaxFailureReasonBytes));
+  sender_.Send({std::move(retry)}, Origin::kNode);
 }
 
 bool QueueWorker::IsOfReplacedTopic(const v1::Settlement& settlement) const {
@@ -266,7 +306,7 @@ void QueueWorker::OnDeliveries(RecordFeed::DeliveryBatch delivery_batch) {
     }
     deliveries[i].set_delivery_id(
         DeliveryId{key->second, deliveries[i].delivery_count(), restore_mark_}.number());
-    held_.Put(id, {Now(), Now(), deliveries[i].delivery_id()});
+    held_.Put(id, {Now(), Now(), deliveries[i].delivery_id(), TimestampOf(deliveries[i].record())});
     deliveries.SwapElements(kept++, i);
   }
   deliveries.DeleteSubrange(kept, deliveries.size() - kept);

@@ -52,12 +52,15 @@ class QueueWorker {
   void OnDeliveries(RecordFeed::DeliveryBatch delivery_batch);
   void Deliver(RecordFeed::DeliveryBatch delivery_batch);
   Status HandleSettlement(const v1::Settlement& settlement, Settlements& to_send);
+  /// kInvalidArgument: retention would delete the record before the settlement's delay has passed.
+  Status CheckDelay(const v1::Settlement& settlement, const HeldDeliveries::Held* held) const;
   /// Whether the settlement names a delivery of a topic whose name another one has now.
   bool IsOfReplacedTopic(const v1::Settlement& settlement) const;
   void OnAnswer(const v1::Settlement& settlement, Origin origin, TimePoint sent_at,
                 const Status& outcome);
   void ReportLost(const RecordId& id, HeldDeliveries::Lost lost, const Error& why);
   void ReportFailure(const v1::Settlement& settlement, const Error& why);
+  void RefuseDelay(const v1::Settlement& settlement, const Error& why);
   void Return(const std::vector<RecordId>& ids);
   void LetLocksRunOut(const std::vector<RecordId>& ids);
   void MaintainLocks();

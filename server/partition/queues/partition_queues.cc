@@ -25,6 +25,7 @@ PartitionQueues::~PartitionQueues() = default;
 // ---- events ----
 
 void PartitionQueues::Follow() {
+  heeds_due_dates_.reset();
   run_counts_.Update();
   Reconcile(/*is_current=*/false);
 }
@@ -69,6 +70,17 @@ std::map<uint64_t, PartitionQueues::Wanted> PartitionQueues::WantedQueues() cons
     wanted[binding.id] = {reader->second, was_added ? kEarliestOffset : binding.start_ms};
   }
   return wanted;
+}
+
+bool PartitionQueues::HeedsDueDates() {
+  if (!heeds_due_dates_) {
+    const auto heeds = [](const auto& entry) {
+      return entry.second.queue->config.heeds_deliver_at;
+    };
+    heeds_due_dates_ =
+        core_.options().queue_host != nullptr && std::ranges::any_of(WantedQueues(), heeds);
+  }
+  return *heeds_due_dates_;
 }
 
 std::unique_ptr<QueueLeader> PartitionQueues::NewLeader(uint64_t id, const QueueInfo& queue) {

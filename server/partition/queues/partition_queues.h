@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -45,6 +46,8 @@ class PartitionQueues {
   void OnLogChanged();
   /// Adds the runs of the applied state to the node's count.
   void CountRuns() { run_counts_.Update(); }
+  /// Whether a queue reads the topic in which records wait for the dates in their headers.
+  bool HeedsDueDates();
 
   void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
   /// True: there may be records. False: the time is up.
@@ -85,6 +88,7 @@ class PartitionQueues {
   const ReadLog read_;
   RunCounts run_counts_{core_};
   std::map<uint64_t, Handover> handovers_;  // of the queues whose last command had locks
+  std::optional<bool> heeds_due_dates_;     // cached until the next Follow
 
   // Where it leads; else empty.
   std::map<std::string, std::unique_ptr<QueueLeader>> leaders_;

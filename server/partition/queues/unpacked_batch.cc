@@ -1,12 +1,11 @@
 #include "server/partition/queues/unpacked_batch.h"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <utility>
 
 #include "base/coding.h"
-#include "server/cluster/queue_config.h"
+#include "server/partition/queues/due_dates.h"
 #include "storage/record_batch/blank.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/records.h"
@@ -15,20 +14,6 @@ namespace jangada::server::queues {
 namespace {
 
 constexpr size_t kMostKeptExpandedBytes = 4 << 20;
-
-/// 0: now. The last such header counts, and a malformed value means now.
-int64_t DueDateOf(const storage::RecordView& record) {
-  ByteReader in(record.headers);
-  int64_t due_ms = 0;
-  for (int32_t i = 0; i < record.header_count; ++i) {
-    const std::string_view name = in.Take(static_cast<size_t>(in.Varint()));
-    const std::string_view value = in.Take(static_cast<size_t>(std::max<int64_t>(in.Varint(), 0)));
-    if (name != kDeliverAtHeader) continue;
-    const auto [end, error] = std::from_chars(value.begin(), value.end(), due_ms);
-    if (error != std::errc() || end != value.end()) due_ms = 0;
-  }
-  return due_ms;
-}
 
 }  // namespace
 

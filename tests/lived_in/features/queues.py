@@ -63,7 +63,7 @@ class Queues(Feature):
         self.cluster.consumers += self._workers
 
     def _build_idle_queue(self) -> None:
-        self.cluster.create_topic(MAILS, 1)
+        self.cluster.create_topic(MAILS, 1, "retention.ms=-1")
         self.cluster.do("topic", "create", LETTERS, "--partitions", "1")
         self.cluster.fill(MAILS, 4)
         self.cluster.do("queue", "create", IDLE, MAILS, "--dead-letters", LETTERS)

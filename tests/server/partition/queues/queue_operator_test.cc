@@ -116,16 +116,16 @@ TEST(QueueOperator, DeathsCountForTenMinutesAndABacklogGrowsUntilWorkersGainOnIt
   EXPECT_EQ(queue.Backlog().growing_ms, 0);
 }
 
-TEST(QueueOperator, ADelayBeyondRetentionIsReportedAndOneWithinItIsNot) {
+TEST(QueueOperator, ADelayIsReportedOnceTheRetentionIsShortenedBelowIt) {
   constexpr int64_t kRetentionMs = 3'600'000;
   QueueCluster queue({{"share.deliver.at.enable", "true"}},
                      {.config = {.retention_ms = kRetentionMs}});
-  for (const int64_t delay_ms : {kRetentionMs - 1'000, kRetentionMs + 1'000}) {
-    queue.Add(1, {{0, queue.DateMs() + delay_ms}});
-    ASSERT_TRUE(queue.Take("a", 1).empty());
-    queue.RunFor(15 * TestCluster::kSecond);
-    EXPECT_EQ(queue.Backlog().delay_exceeds_retention, delay_ms > kRetentionMs);
-  }
+  queue.Add(1, {{0, queue.DateMs() + kRetentionMs / 2}});
+  ASSERT_TRUE(queue.Take("a", 1).empty());
+  queue.RunFor(15 * TestCluster::kSecond);
+  EXPECT_FALSE(queue.Backlog().delay_exceeds_retention);
+  queue.partition(queue.Leader()).UpdateConfig({.retention_ms = kRetentionMs / 4});
+  EXPECT_TRUE(queue.Backlog().delay_exceeds_retention);
 }
 
 TEST(QueueOperator, AnOwnerThatFillsABudgetOfRunsStopsOnlyItselfAndIsNamed) {

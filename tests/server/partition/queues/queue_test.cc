@@ -315,7 +315,7 @@ TEST(Queue, TheTrashEndsItsLocksAndTurningDatesOffFreesTheirRecords) {
     queue.partition(queue.Leader()).UpdateTopic("topic", in_trash);
   }
   EXPECT_EQ(queue.Drain(), Offsets{0});
-  queue.Define({});
+  queue.Define({{"share.deliver.at.enable", "false"}});
   EXPECT_EQ(queue.Drain(), Offsets{1});
 }
 
