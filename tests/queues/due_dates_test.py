@@ -80,8 +80,9 @@ class DueDatesTest(unittest.TestCase):
 
     def test_our_producer_fails_only_that_record(self):
         self.create()
-        with jangada.Producer(self.client, linger=PATIENCE) as producer:
-            sent = [producer.send(self.name, str(days), headers=in_days(days)) for days in (1, 30, 2)]
+        producer = jangada.Producer(self.client, linger=PATIENCE)
+        sent = [producer.send(self.name, str(days), headers=in_days(days)) for days in (1, 30, 2)]
+        self.assertRaisesRegex(JangadaError, TOO_LATE, producer.close)
         self.assert_refused(sent[1].result, PATIENCE)
         self.assertEqual(self.values(), [b"1", b"2"])
 
