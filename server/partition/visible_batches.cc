@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -43,36 +42,6 @@ FetchResult WithoutHiddenBatches(FetchResult fetched, int64_t offset) {
       fetched.batches.push_back(std::move(batch));
     }
   }
-  return fetched;
-}
-
-Result<FetchResult> BeforeTransactions(FetchResult fetched, int64_t offset) {
-  int64_t next = offset;
-  auto first = fetched.batches.begin();
-  for (; first != fetched.batches.end(); ++first) {
-    const storage::BatchHeader header = HeaderOf(*first);
-    const bool has_holes =
-        header.record_count > 0 && header.record_count <= header.last_offset_delta;
-    if (header.transactional() || has_holes || first->base_offset > next) break;
-    next = first->base_offset + header.last_offset_delta + 1;
-  }
-  if (first != fetched.batches.end()) {
-    if (first == fetched.batches.begin() && !HeaderOf(*first).transactional()) {
-      return Error{ErrorCode::kFailedPrecondition,
-                   "compaction has removed records at or near offset " + std::to_string(offset) +
-                       ", and this reader does not know compacted topics: upgrade it, or set "
-                       "`isolation` in its requests and go on at each `next_offset`"};
-    }
-    if (first == fetched.batches.begin()) {
-      return Error{ErrorCode::kFailedPrecondition,
-                   "a transaction wrote at offset " + std::to_string(offset) +
-                       ", and this reader does not know transactions: upgrade it, or set "
-                       "`isolation` in its requests and go on at each `next_offset`"};
-    }
-    fetched.next_offset = next;
-    fetched.batches.erase(first, fetched.batches.end());
-  }
-  fetched.next_offset = NextOffsetOf(fetched, offset);
   return fetched;
 }
 

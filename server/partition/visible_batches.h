@@ -4,7 +4,6 @@
 
 #include <cstdint>
 
-#include "base/result.h"
 #include "server/partition/requests.h"
 
 namespace jangada::server {
@@ -12,10 +11,5 @@ namespace jangada::server {
 /// `fetched`, from `offset` on, without markers and without the batches that its `aborted` names,
 /// and with `next_offset` set.
 FetchResult WithoutHiddenBatches(FetchResult fetched, int64_t offset);
-
-/// For a reader that would take a marker for a record, and a hole for damage: `fetched` up to the
-/// first batch of a transaction, or the first hole, with `next_offset` set. kFailedPrecondition
-/// where that is the first of all.
-Result<FetchResult> BeforeTransactions(FetchResult fetched, int64_t offset);
 
 }  // namespace jangada::server

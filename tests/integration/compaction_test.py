@@ -8,7 +8,7 @@ import subprocess
 from typing import Any
 
 from tests.fixture.local_cluster import BIN
-from tests.fixture.releases import COMPACTION_LEVEL, RELEASED, level_of
+from tests.fixture.releases import RELEASED
 from tests.integration.cli_harness import Cli
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
@@ -86,11 +86,7 @@ class CompactionTest(ClusterCase):
         if RELEASED:
             older = subprocess.run([*self.cluster.command(1, RELEASED), "consume", "state"], capture_output=True,
                                    text=True, timeout=PATIENCE, check=False)
-            if level_of(RELEASED) >= COMPACTION_LEVEL:
-                self.assertEqual((older.returncode, older.stdout), (0, self.do("consume", "state")), older.stderr)
-            else:
-                self.assertEqual((older.returncode, older.stdout), (5, ""), older.stderr)
-                self.assertIn("upgrade it", older.stderr)
+            self.assertEqual((older.returncode, older.stdout), (0, self.do("consume", "state")), older.stderr)
 
     def test_an_aborted_record_supersedes_nothing(self) -> None:
         self.create("paid")

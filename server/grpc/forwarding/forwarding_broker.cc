@@ -62,9 +62,9 @@ Error ProduceErrorForClient(Error error) {
   return error;
 }
 
-Result<FetchResult> Visible(FetchResult&& fetched, int64_t offset, v1::Isolation isolation) {
-  if (isolation == v1::ISOLATION_UNSPECIFIED) return BeforeTransactions(std::move(fetched), offset);
-  return WithoutHiddenBatches(std::move(fetched), offset);
+/// Unset means read committed. A leader of 0.6.0 must be told so.
+v1::Isolation Explicit(v1::Isolation isolation) {
+  return isolation == v1::ISOLATION_UNSPECIFIED ? v1::ISOLATION_READ_COMMITTED : isolation;
 }
 
 /// Zero: there is no such topic.
@@ -180,7 +180,7 @@ void ForwardingBroker::ProduceAt(std::optional<NodeId> node, ProduceRequest requ
 
 void ForwardingBroker::Fetch(FetchRequest request, v1::Isolation isolation, const CallScope& scope,
                              Callback<Result<FetchResult>> done) {
-  auto attempt = [this, isolation, scope,
+  auto attempt = [this, isolation = Explicit(isolation), scope,
                   request = std::move(request)](Callback<Result<FetchResult>> attempted) {
     FetchRequest fetch = request;
     fetch.max_wait_us = std::clamp<int64_t>(scope.MicrosLeft(), 0, request.max_wait_us);
@@ -211,8 +211,8 @@ void ForwardingBroker::FetchLocally(FetchRequest request, v1::Isolation isolatio
     cancellation->Forget(cancel_id);
     poll->Answer(std::move(result));
   };
-  auto fetched = [&broker = broker_, answer, isolation, request](Result<FetchResult> result) {
-    if (result.ok()) return answer(Visible(std::move(*result), request.offset, isolation));
+  auto fetched = [&broker = broker_, answer, request](Result<FetchResult> result) {
+    if (result.ok()) return answer(WithoutHiddenBatches(std::move(*result), request.offset));
     if (!request.read_committed || result.error().code != ErrorCode::kOffsetOutOfRange) {
       return answer(result.error());
     }
@@ -224,7 +224,7 @@ void ForwardingBroker::FetchLocally(FetchRequest request, v1::Isolation isolatio
 void ForwardingBroker::ListOffset(const TopicPartition& where, int64_t timestamp_ms,
                                   v1::Isolation isolation, const CallScope& scope,
                                   Callback<Result<ListedOffset>> done) {
-  const auto attempt = [this, where, timestamp_ms, isolation,
+  const auto attempt = [this, where, timestamp_ms, isolation = Explicit(isolation),
                         scope](Callback<Result<ListedOffset>> attempted) {
     if (const auto leader = RemoteLeader(where, scope)) {
       return remote::ListOffset(leader, where, timestamp_ms, isolation, OneAttempt(scope),

@@ -1,11 +1,13 @@
 #include "server/grpc/log/consume_call.h"
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/turn_clock.h"
 #include "server/grpc/call/answer_cost.h"
@@ -14,6 +16,7 @@
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/intake.h"
 #include "server/grpc/log/cursor.h"
+#include "server/grpc/log/cursor_lookup.h"
 #include "server/grpc/log/quiet_stream.h"
 #include "server/grpc/log/quota_pacer.h"
 
@@ -47,29 +50,29 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
     self_.reset();
   }
 
-  // A cursor belongs to one of: its one question to the forwarding broker (FindStart, FindEnd,
-  // Fetch), the queue of ready ones, or the pump that cuts a response from it. So its fields need
-  // no lock.
+  // A cursor belongs to one of: its one question to the forwarding broker (LookUp or Fetch), the
+  // queue of ready ones, or the pump that cuts a response from it. So its fields need no lock.
   void OnAdmission(Admission admission);
   void OnCursors(Result<std::deque<Cursor>> cursors);
-  void Advance(size_t i);
-  void AdvanceAfter(int64_t pause_us, size_t i);
-  void FindStart(Cursor* cursor, size_t i);
-  void FindEnd(Cursor* cursor, size_t i);
-  void Fetch(Cursor* cursor, size_t i);
-  void OnFetched(size_t i, Result<FetchResult> result);
-  void Restart(size_t i, const Error& error);
-  void Enqueue(size_t i);
+  void Open(Cursor* cursor);
+  void FollowTopic(Cursor* cursor);
+  void Advance(Cursor* cursor);
+  void AdvanceAfter(int64_t pause_us, Cursor* cursor);
+  void LookUp(Cursor* cursor);
+  void Fetch(Cursor* cursor);
+  void OnFetched(Cursor* cursor, Result<FetchResult> result);
+  void Restart(Cursor* cursor, const Error& error);
+  void Enqueue(Cursor* cursor);
   AnswerBudget::Share NewShare() const {
     return shared_.consume_bytes.ShareOf(admission_.caller().host);
   }
 
   void Pump();
-  bool WriteNext(size_t i);
-  bool CutNext(size_t i);
+  bool WriteNext(Cursor* cursor);
+  bool CutNext(Cursor* cursor);
   void Pause();
   void OnPauseOver();
-  bool Park(size_t i);
+  bool Park(Cursor* cursor);
   void UnparkOne();
 
   void BeginWork();
@@ -89,21 +92,22 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kFetch};
   std::shared_ptr<ConsumeCall> self_;
   uint64_t stopping_id_ = 0;
-  size_t fetch_bytes_ = 0;       // constant once the cursors are there
-  std::deque<Cursor> cursors_;   // the same
-  grpc::ByteBuffer response_;    // the pump's, then the write's
-  AnswerBudget::Share written_;  // the same: for what the response was cut from
-  QuotaPause pause_;             // the pump's: before the next response
+  const CursorLookup lookup_{shared_.forwarding, admission_, scope_, request_};
+  std::atomic<size_t> fetch_bytes_ = 0;  // of one fetch; it shrinks as cursors are added
+  grpc::ByteBuffer response_;            // the pump's, then the write's
+  AnswerBudget::Share written_;          // the same: for what the response was cut from
+  QuotaPause pause_;                     // the pump's: before the next response
   QuietStream quiet_;
 
   // Under mutex_.
   std::mutex mutex_;
-  std::deque<size_t> ready_;   // cursors with something to write, first come first served
-  std::deque<size_t> parked_;  // cursors that must fetch again what they gave back for a pause
-  bool parks_ = false;         // a long pause is under way
-  bool unparking_ = false;     // a parked cursor has just begun to fetch
-  size_t open_ = 0;            // cursors that have not ended
-  size_t working_ = 0;         // the read, questions and timers under way
+  std::deque<Cursor> cursors_;  // only grows, so pointers to them stay valid
+  std::deque<Cursor*> ready_;   // cursors with something to write, first come first served
+  std::deque<Cursor*> parked_;  // cursors that must fetch again what they gave back for a pause
+  bool parks_ = false;          // a long pause is under way
+  bool unparking_ = false;      // a parked cursor has just begun to fetch
+  size_t open_ = 0;             // cursors that have not ended
+  size_t working_ = 0;          // the read, questions and timers under way
   bool started_ = false;
   bool writing_ = false;  // the pump is at work, or a write is
   bool finished_ = false;
@@ -144,80 +148,69 @@ void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
     Fail(same.ok() ? cursors.error() : same.error(), nullptr);
     return EndWork();
   }
-  cursors_ = std::move(*cursors);
-  ChoosePolls(&cursors_);
   pause_ = pacer_.PauseFor(pacer_.DebtUs());
-  for (Cursor& cursor : cursors_) cursor.share = NewShare();
-  fetch_bytes_ = std::min(std::max(kMaxConsumeBytesAhead / cursors_.size(), kMinFetchBytes),
-                          *FetchBytesOf("max_response_bytes", request_.max_response_bytes()));
+  std::vector<Cursor*> first;  // cursors_ may grow as soon as one of them runs
   {
     const std::lock_guard lock(mutex_);
     started_ = true;
-    open_ = cursors_.size();
+    cursors_ = std::move(*cursors);
+    for (Cursor& cursor : cursors_) Open(first.emplace_back(&cursor));
   }
-  for (size_t i = 0; i < cursors_.size(); ++i) Advance(i);
+  for (Cursor* cursor : first) Advance(cursor);
   EndWork();
 }
 
+/// REQUIRES: mutex_ is held.
+void ConsumeCall::Open(Cursor* cursor) {
+  cursor->share = NewShare();
+  ++open_;
+  fetch_bytes_ = std::min(std::max(kMaxConsumeBytesAhead / cursors_.size(), kMinFetchBytes),
+                          *FetchBytesOf("max_response_bytes", request_.max_response_bytes()));
+}
+
+/// Opens cursors for the partitions that were added to this one's topic.
+void ConsumeCall::FollowTopic(Cursor* cursor) {
+  if (!cursor->topic_partitions) return;
+  const int32_t partitions = PartitionsOfTopic(*cursor, *shared_.broker.metadata());
+  if (partitions <= *cursor->topic_partitions) return;
+  cursor->topic_partitions = partitions;
+  std::unique_lock lock(mutex_);
+  const Result<std::vector<Cursor*>> added = AddCursors(*cursor, partitions, &cursors_);
+  if (added.ok()) std::ranges::for_each(*added, [this](Cursor* one) { Open(one); });
+  lock.unlock();
+  if (!added.ok()) return Fail(added.error(), nullptr);
+  for (Cursor* one : *added) Advance(one);
+}
+
 /// The cursor's next question, or its turn to write.
-void ConsumeCall::Advance(size_t i) {
+void ConsumeCall::Advance(Cursor* cursor) {
   if (scope_.cancellation->cancelled()) return;
-  Cursor* cursor = &cursors_[i];
-  if (cursor->start_at) return FindStart(cursor, i);
-  if (cursor->find_end) return FindEnd(cursor, i);
-  if (cursor->AtEnd()) return Enqueue(i);
-  Fetch(cursor, i);
+  if (CursorLookup::IsNeeded(*cursor)) return LookUp(cursor);
+  if (cursor->AtEnd()) return Enqueue(cursor);
+  if (cursor->IsHeldBack() && scope_.MicrosLeft() <= 0) {
+    return Fail(HeldBackError(*cursor), &cursor->where);
+  }
+  Fetch(cursor);
 }
 
-/// By time, the end is asked for first: it is where to start if nothing is so late. Asked for
-/// afterwards, it would leave out what came in between.
-void ConsumeCall::FindStart(Cursor* cursor, size_t i) {
+void ConsumeCall::LookUp(Cursor* cursor) {
   BeginWork();
-  const bool by_time = *cursor->start_at >= 0;
-  const bool finds_end = by_time && !cursor->end_at_start;
-  shared_.forwarding.ListOffset(
-      cursor->where, finds_end ? kLatestOffset : *cursor->start_at, request_.isolation(), scope_,
-      [self = shared_from_this(), cursor, i, finds_end](Result<ListedOffset> listed) {
-        if (!listed.ok()) {
-          self->Fail(listed.error(), &cursor->where);
-          return self->EndWork();
-        }
-        if (finds_end) {
-          cursor->end_at_start = listed->offset;
-        } else {
-          cursor->start_at.reset();
-          cursor->next_offset = listed->offset < 0 ? *cursor->end_at_start : listed->offset;
-        }
-        self->Advance(i);
-        self->EndWork();
-      });
+  lookup_.Run(cursor, [self = shared_from_this(), cursor](const Status& status) {
+    status.ok() ? self->Advance(cursor) : self->Restart(cursor, status.error());
+    self->EndWork();
+  });
 }
 
-void ConsumeCall::FindEnd(Cursor* cursor, size_t i) {
-  BeginWork();
-  shared_.forwarding.ListOffset(
-      cursor->where, kLatestOffset, request_.isolation(), scope_,
-      [self = shared_from_this(), cursor, i](Result<ListedOffset> listed) {
-        if (!listed.ok()) {
-          self->Fail(listed.error(), &cursor->where);
-          return self->EndWork();
-        }
-        cursor->find_end = false;
-        cursor->end_offset = std::min(listed->offset, cursor->end_offset.value_or(listed->offset));
-        self->Advance(i);
-        self->EndWork();
-      });
-}
-
-void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
+void ConsumeCall::Fetch(Cursor* cursor) {
   // Room is kept for what is known to be there. At the end a fetch may wait for long: it asks for
   // little, and the next one knows more.
-  size_t max_bytes = std::min(fetch_bytes_, kMinFetchBytes);
+  cursor->fetch_bytes = fetch_bytes_;
+  size_t max_bytes = std::min(cursor->fetch_bytes, kMinFetchBytes);
   if (cursor->next_offset < cursor->readable_end) {
     const size_t least = std::max(max_bytes, cursor->refused_bytes);
-    cursor->share.Reserve(std::max(fetch_bytes_, least), least);
-    if (cursor->share.bytes() == 0) return AdvanceAfter(kMaxBackoffUs, i);
-    max_bytes = std::min(fetch_bytes_, cursor->share.bytes());
+    cursor->share.Reserve(std::max(cursor->fetch_bytes, least), least);
+    if (cursor->share.bytes() == 0) return AdvanceAfter(kMaxBackoffUs, cursor);
+    max_bytes = std::min(cursor->fetch_bytes, cursor->share.bytes());
   }
   BeginWork();
   server::FetchRequest fetch{.where = cursor->where,
@@ -228,38 +221,44 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
                              .topic_id = cursor->topic_id,
                              .downloads = pacer_.GateOfDownloads()};
   shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,
-                           [self = shared_from_this(), i](Result<FetchResult> result) {
-                             self->OnFetched(i, std::move(result));
+                           [self = shared_from_this(), cursor](Result<FetchResult> result) {
+                             self->OnFetched(cursor, std::move(result));
                              self->EndWork();
                            });
 }
 
-void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
-  Cursor* cursor = &cursors_[i];
+void ConsumeCall::OnFetched(Cursor* cursor, Result<FetchResult> result) {
   // After the read, so that no record leaves that was written after a right was taken away.
   if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Fail(known);
   const Status allowed = admission_.AuthorizeTopic(cursor->where.topic);
   if (!allowed.ok()) return Fail(allowed.error(), &cursor->where);
-  if (!result.ok()) return Restart(i, result.error());
+  if (!result.ok()) return Restart(cursor, result.error());
   cursor->NoteEnds(*result, request_.isolation());
+  FollowTopic(cursor);
   size_t bytes = 0;
   for (const FetchedBatch& batch : result->batches) bytes += batch.bytes.size();
   const bool has_room = cursor->share.TryResize(bytes);
   cursor->refused_bytes = has_room ? 0 : result->batches.front().bytes.size();
-  if (!has_room) return AdvanceAfter(kMaxBackoffUs, i);
+  if (!has_room) return AdvanceAfter(kMaxBackoffUs, cursor);
   const bool moved = result->next_offset > cursor->next_offset;
   cursor->fetched_end = moved ? result->next_offset : 0;
   std::move(result->batches.begin(), result->batches.end(), std::back_inserter(cursor->fetched));
-  if (request_.report_position() && quiet_.TakeTurn()) cursor->owes_position = true;
-  if (moved || !cursor->fetched.empty() || cursor->owes_position) return Enqueue(i);
-  AdvanceAfter(kFirstBackoffUs, i);  // nothing came: ask again, though never in a tight circle
+  if (quiet_.TakeTurn()) cursor->owes_position = true;
+  if (moved || !cursor->fetched.empty() || cursor->owes_position) return Enqueue(cursor);
+  AdvanceAfter(kFirstBackoffUs, cursor);  // nothing came: ask again, though never in a tight circle
 }
 
-/// A failed fetch ends the call, unless the leader only had no room, or the client said where to go
-/// on when records are gone.
-void ConsumeCall::Restart(size_t i, const Error& error) {
-  Cursor* cursor = &cursors_[i];
-  if (error.code == ErrorCode::kThrottled) return AdvanceAfter(kMaxBackoffUs, i);
+/// A failed question ends the call, unless the leader only had no room or has not heard of a new
+/// partition yet, or the client said where to go on when records are gone.
+void ConsumeCall::Restart(Cursor* cursor, const Error& error) {
+  const bool is_too_new =
+      error.code == ErrorCode::kUnknownTopic && cursor->was_added &&
+      cursor->where.partition < PartitionsOfTopic(*cursor, *shared_.broker.metadata());
+  if (error.code == ErrorCode::kThrottled || is_too_new) return AdvanceAfter(kMaxBackoffUs, cursor);
+  // A forwarded fetch is given up shortly before the deadline.
+  if (cursor->IsHeldBack() && scope_.MicrosLeft() <= kMaxBackoffUs) {
+    return Fail(HeldBackError(*cursor), &cursor->where);
+  }
   if (error.code == ErrorCode::kUnavailable && scope_.MicrosLeft() <= 0)  // the leader is not asked
     return Fail({ErrorCode::kTimeout, "The call has reached its deadline."}, nullptr);
   const bool reset = error.code == ErrorCode::kOffsetOutOfRange &&
@@ -267,22 +266,22 @@ void ConsumeCall::Restart(size_t i, const Error& error) {
   if (!reset) return Fail(error, &cursor->where);
   cursor->start_at =
       request_.out_of_range() == v1::OUT_OF_RANGE_EARLIEST ? kEarliestOffset : kLatestOffset;
-  AdvanceAfter(kFirstBackoffUs, i);
+  AdvanceAfter(kFirstBackoffUs, cursor);
 }
 
-void ConsumeCall::AdvanceAfter(int64_t pause_us, size_t i) {
-  cursors_[i].share.ShrinkTo(0);
+void ConsumeCall::AdvanceAfter(int64_t pause_us, Cursor* cursor) {
+  cursor->share.ShrinkTo(0);
   BeginWork();
-  RunAfter(pause_us, [self = shared_from_this(), i] {
-    self->Advance(i);
+  RunAfter(pause_us, [self = shared_from_this(), cursor] {
+    self->Advance(cursor);
     self->EndWork();
   });
 }
 
-void ConsumeCall::Enqueue(size_t i) {
+void ConsumeCall::Enqueue(Cursor* cursor) {
   {
     const std::lock_guard lock(mutex_);
-    if (!parks_ || !Park(i)) ready_.push_back(i);
+    if (!parks_ || !Park(cursor)) ready_.push_back(cursor);
     unparking_ = false;
     if (writing_) return;  // its end looks here again
   }
@@ -293,7 +292,7 @@ void ConsumeCall::Enqueue(size_t i) {
 /// Writes one response, of the cursor that has waited longest.
 void ConsumeCall::Pump() {
   while (true) {
-    std::optional<size_t> next;
+    Cursor* next = nullptr;
     bool pauses = false;
     {
       const std::lock_guard lock(mutex_);
@@ -303,26 +302,26 @@ void ConsumeCall::Pump() {
         next = ready_.front();
         ready_.pop_front();
       }
-      writing_ = pauses || next;
+      writing_ = pauses || next != nullptr;
     }
     if (pauses) return Pause();
-    if (!next) return UnparkOne();
-    if (IsCostlyToServe(cursors_[*next].fetched, request_.format()) && shared_.options.workers) {
-      return shared_.options.workers->Submit(scope_.turn, [self = shared_from_this(), i = *next] {
-        if (!self->WriteNext(i)) self->Pump();
+    if (next == nullptr) return UnparkOne();
+    if (IsCostlyToServe(next->fetched, request_.format()) && shared_.options.workers) {
+      return shared_.options.workers->Submit(scope_.turn, [self = shared_from_this(), next] {
+        if (!self->WriteNext(next)) self->Pump();
       });
     }
-    if (WriteNext(*next)) return;
+    if (WriteNext(next)) return;
   }
 }
 
 /// False: nothing is being written, and the pump is free again.
-bool ConsumeCall::WriteNext(size_t i) {
-  cursors_[i].was_parked = false;
-  if (!scope_.cancellation->cancelled() && CutNext(i)) {
+bool ConsumeCall::WriteNext(Cursor* cursor) {
+  cursor->was_parked = false;
+  if (!scope_.cancellation->cancelled() && CutNext(cursor)) {
     pause_ = pacer_.PauseFor(pacer_.Charge(response_.Length()).debt_us);
     if (pacer_.LeftOf(pause_) <= kShortPauseUs) UnparkOne();
-    if (request_.report_position()) quiet_.OnResponse();
+    quiet_.OnResponse();
     StartWrite(&response_);
     return true;
   }
@@ -338,7 +337,7 @@ void ConsumeCall::Pause() {
   if (pacer_.LeftOf(pause_) > kShortPauseUs) {
     const std::lock_guard lock(mutex_);
     parks_ = true;
-    std::erase_if(ready_, [this](size_t i) { return Park(i); });
+    std::erase_if(ready_, [this](Cursor* cursor) { return Park(cursor); });
   }
   pacer_.Await(pause_, [self = shared_from_this()] { self->OnPauseOver(); });
 }
@@ -346,28 +345,27 @@ void ConsumeCall::Pause() {
 /// Gives back the cursor's records, so that other readers have their room during a pause. A cursor
 /// does that once before each response, or a slow one would never have its turn.
 /// REQUIRES: mutex_ is held.
-bool ConsumeCall::Park(size_t i) {
-  Cursor& cursor = cursors_[i];
-  if (cursor.fetched.empty() || std::exchange(cursor.was_parked, true)) return false;
-  cursor.fetched.clear();
-  cursor.fetched_end = 0;
-  cursor.share.ShrinkTo(0);
-  parked_.push_back(i);
+bool ConsumeCall::Park(Cursor* cursor) {
+  if (cursor->fetched.empty() || std::exchange(cursor->was_parked, true)) return false;
+  cursor->fetched.clear();
+  cursor->fetched_end = 0;
+  cursor->share.ShrinkTo(0);
+  parked_.push_back(cursor);
   return true;
 }
 
 /// One at a time, since the next pause may come after one response. The next follows after a while
 /// in any case, since this one's leader may be away.
 void ConsumeCall::UnparkOne() {
-  size_t i = 0;
+  Cursor* cursor = nullptr;
   {
     const std::lock_guard lock(mutex_);
     if (finished_ || parked_.empty() || std::exchange(unparking_, true)) return;
-    i = parked_.front();
+    cursor = parked_.front();
     parked_.pop_front();
     ++working_;
   }
-  Advance(i);
+  Advance(cursor);
   RunAfter(kMaxBackoffUs, [self = shared_from_this()] {
     {
       const std::lock_guard lock(self->mutex_);
@@ -388,10 +386,9 @@ void ConsumeCall::OnPauseOver() {
 }
 
 /// False: there is nothing to write of this cursor just now.
-bool ConsumeCall::CutNext(size_t i) {
-  Cursor* cursor = &cursors_[i];
+bool ConsumeCall::CutNext(Cursor* cursor) {
   const int64_t from = cursor->next_offset;
-  auto response = CutFrom(cursor, request_, fetch_bytes_);
+  auto response = CutFrom(cursor, request_);
   if (!response.ok()) {
     Fail(response.error(), &cursor->where);
     return false;
@@ -409,10 +406,10 @@ bool ConsumeCall::CutNext(size_t i) {
   // A response without records tells where reading goes on, behind markers and aborted records.
   const bool empty = !is_owed && cursor->next_offset == from && !response->has_records;
   if (cursor->fetched.empty()) {
-    Advance(i);  // fetches ahead while the response is being written
+    Advance(cursor);  // fetches ahead while the response is being written
   } else {
     const std::lock_guard lock(mutex_);
-    ready_.push_back(i);
+    ready_.push_back(cursor);
   }
   if (empty) written_ = {};
   return !empty;

@@ -30,6 +30,26 @@ Cursor CursorFor(const v1::ConsumePartition& asked, int32_t partition, bool stop
   return cursor;
 }
 
+Error TooManyPartitions() {
+  return {ErrorCode::kInvalidArgument, "One call consumes at most " +
+                                           std::to_string(kMaxConsumePartitions) +
+                                           " partitions: open several."};
+}
+
+Error NamedTwice(const v1::ConsumePartition& asked) {
+  const std::string what = asked.has_partition()
+                               ? "Partition " + std::to_string(asked.partition()) + " of topic"
+                               : "Topic";
+  return {ErrorCode::kInvalidArgument,
+          what + " \"" + asked.topic() + "\" is named twice: name it once."};
+}
+
+/// A call checks its caller's rights and looks for new partitions after each fetch, so each topic
+/// keeps short polls for as long as it is read. All other polls are long.
+int64_t PollUsBehind(size_t endless_siblings) {
+  return endless_siblings < kConsumeShortPolls ? kConsumePollUs : kConsumeLongPollUs;
+}
+
 /// What was fetched had room as it is stored, but a record may be thousands of times as large.
 bool HasRoomFor(size_t plain_bytes, AnswerBudget::Share& share) {
   if (plain_bytes <= kMaxFetchBytes) return true;
@@ -63,11 +83,11 @@ void Cursor::NoteEnds(const FetchResult& result, v1::Isolation isolation) {
   high_watermark = result.high_watermark;
   log_start_offset = result.log_start_offset;
   last_stable_offset = result.last_stable_offset;
-  readable_end = isolation == v1::ISOLATION_READ_COMMITTED ? last_stable_offset : high_watermark;
+  readable_end = isolation == v1::ISOLATION_READ_UNCOMMITTED ? high_watermark : last_stable_offset;
+  knows_ends = true;
 }
 
-Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request,
-                            size_t max_fetched_bytes) {
+Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request) {
   const int64_t from = cursor->next_offset;
   const bool as_batches = request.format() == v1::RECORD_FORMAT_BATCHES;
   ServedRecords records(as_batches ? v1::ConsumeResponse::kBatchesFieldNumber
@@ -98,7 +118,7 @@ Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request,
     }
     cursor->fetched.pop_front();
   }
-  ServedRecords::Fields fields = std::move(records).Finish(max_fetched_bytes);
+  ServedRecords::Fields fields = std::move(records).Finish(cursor->fetch_bytes);
   if (!HasRoomFor(plain_bytes, cursor->share)) {
     fields = {};
     cursor->fetched.clear();
@@ -120,8 +140,14 @@ Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request,
 
 Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
                                        const ClusterMetadata& metadata) {
+  constexpr int32_t kWholeTopic = -1;
+  std::set<TopicPartition> named;
+  for (const auto& asked : request.partitions()) {
+    const int32_t partition = asked.has_partition() ? asked.partition() : kWholeTopic;
+    if (!named.insert({asked.topic(), partition}).second) return NamedTwice(asked);
+  }
   std::deque<Cursor> cursors;
-  std::set<TopicPartition> seen;
+  std::map<std::string, int32_t> followed;  // whole topics, with their numbers of partitions
   for (const auto& asked : request.partitions()) {
     const auto topic = metadata.FindTopic(asked.topic());
     const auto count = topic == nullptr ? 0 : static_cast<int32_t>(topic->partitions.size());
@@ -134,30 +160,46 @@ Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
     const int32_t first = asked.has_partition() ? asked.partition() : 0;
     const int32_t last = asked.has_partition() ? first : count - 1;
     for (int32_t partition = first; partition <= last; ++partition) {
-      if (!seen.insert({asked.topic(), partition}).second) {
-        return Error{ErrorCode::kInvalidArgument, "Partition " + std::to_string(partition) +
-                                                      " of topic \"" + asked.topic() +
-                                                      "\" is named twice: name it once."};
-      }
+      if (!asked.has_partition() && named.contains({asked.topic(), partition})) continue;
       cursors.push_back(CursorFor(asked, partition, request.stop_at_current_end()));
-      cursors.back().owes_position = request.report_position();
     }
-    if (cursors.size() > kMaxConsumePartitions) {
-      return Error{ErrorCode::kInvalidArgument, "One call consumes at most " +
-                                                    std::to_string(kMaxConsumePartitions) +
-                                                    " partitions: open several."};
-    }
+    if (cursors.size() > kMaxConsumePartitions) return TooManyPartitions();
+    if (!asked.has_partition() && !asked.has_end_offset()) followed[asked.topic()] = count;
+  }
+  std::map<std::string, size_t> endless_by_topic;
+  for (Cursor& cursor : cursors) {
+    cursor.poll_us = PollUsBehind(cursor.IsEndless() ? endless_by_topic[cursor.where.topic]++ : 0);
+    const auto whole = followed.find(cursor.where.topic);
+    if (cursor.IsEndless() && whole != followed.end()) cursor.topic_partitions = whole->second;
   }
   return cursors;
 }
 
-void ChoosePolls(std::deque<Cursor>* cursors) {
-  std::map<std::string, size_t> endless_by_topic;
-  for (Cursor& cursor : *cursors) {
-    const bool is_endless = !cursor.end_offset && !cursor.find_end;
-    const bool is_long = is_endless && ++endless_by_topic[cursor.where.topic] > kConsumeShortPolls;
-    cursor.poll_us = is_long ? kConsumeLongPollUs : kConsumePollUs;
+int32_t PartitionsOfTopic(const Cursor& cursor, const ClusterMetadata& metadata) {
+  const auto topic = metadata.FindTopic(cursor.where.topic);
+  if (topic == nullptr || (!cursor.topic_id.IsZero() && topic->id != cursor.topic_id)) return 0;
+  return static_cast<int32_t>(topic->partitions.size());
+}
+
+Result<std::vector<Cursor*>> AddCursors(const Cursor& sibling, int32_t partitions,
+                                        std::deque<Cursor>* cursors) {
+  const auto is_sibling = [&sibling](const Cursor& one) {
+    return one.where.topic == sibling.where.topic;
+  };
+  std::vector<Cursor*> added;
+  const auto first = static_cast<int32_t>(std::ranges::count_if(*cursors, is_sibling));
+  for (int32_t partition = first; partition < partitions; ++partition) {
+    if (cursors->size() == kMaxConsumePartitions) return TooManyPartitions();
+    Cursor& cursor = cursors->emplace_back();
+    cursor.where = {sibling.where.topic, partition};
+    cursor.topic_id = sibling.topic_id;
+    cursor.start_at = kEarliestOffset;
+    cursor.poll_us = PollUsBehind(static_cast<size_t>(partition));
+    cursor.topic_partitions = partitions;
+    cursor.was_added = true;
+    added.push_back(&cursor);
   }
+  return added;
 }
 
 }  // namespace jangada::server::grpc_api

@@ -6,11 +6,13 @@
 
 #include <deque>
 #include <optional>
+#include <vector>
 
 #include "base/result.h"
 #include "jangada/v1/log.pb.h"
 #include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
+#include "server/cluster/partition_view.h"
 
 namespace jangada::server::grpc_api {
 
@@ -25,6 +27,10 @@ struct Cursor {
   std::optional<int64_t> end_offset;  // it ends before this
   bool find_end = false;              // end_offset is still to be lowered to the present end
   int64_t poll_us = 0;                // how long a fetch waits for records
+  size_t fetch_bytes = 0;             // the most that its last fetch could ask for
+  // If the call follows the whole topic: how many of its partitions are known to have cursors.
+  std::optional<int32_t> topic_partitions;
+  bool was_added = false;  // its partition was created after the call began
 
   std::deque<FetchedBatch> fetched;
   AnswerBudget::Share share;  // for `fetched`, or for what is being fetched
@@ -34,14 +40,22 @@ struct Cursor {
   int64_t last_stable_offset = 0;
   int64_t readable_end = 0;  // one of those two, by the call's isolation
   int64_t log_start_offset = 0;
-  bool ended = false;  // end_reached was put into a response
+  bool knows_ends = false;  // the leader has told the four above
+  bool ended = false;       // end_reached was put into a response
+  // The transaction that held the cursor back most recently. Its id may be unknown.
+  std::optional<HoldingTransaction> holder;
 
-  bool owes_position = false;  // its next response is written even if it tells nothing new
-  bool was_parked = false;     // since its last response; see ConsumeCall::Park
+  bool owes_position = true;  // its next response is written even if it tells nothing new
+  bool was_parked = false;    // since its last response; see ConsumeCall::Park
 
   /// Takes over what a fetch tells of the partition, but not its records.
   void NoteEnds(const FetchResult& result, v1::Isolation isolation);
   bool AtEnd() const { return end_offset && next_offset >= *end_offset; }
+  bool IsEndless() const { return !end_offset && !find_end; }
+  /// It cannot get nearer to its end until an open transaction has ended.
+  bool IsHeldBack() const {
+    return end_offset && !AtEnd() && next_offset >= readable_end && readable_end < high_watermark;
+  }
 };
 
 struct CutResponse {
@@ -53,17 +67,19 @@ struct CutResponse {
 /// Cuts the next response from what the cursor has fetched, and moves it on. Plain records end at
 /// about kPlainResponseBytes; batches at the fetch's end. kDataCorrupt, kCorruptRecord,
 /// kRecordTooLarge. A large record for which the address has no room is left to be fetched again.
-/// `max_fetched_bytes`: what a fetch of the call asks for, at most.
-Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request,
-                            size_t max_fetched_bytes);
+Result<CutResponse> CutFrom(Cursor* cursor, const v1::ConsumeRequest& request);
 
 /// The cursors of a checked request, with whole topics expanded. kUnknownTopic, kInvalidArgument
 /// for too many or for one named twice.
 Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
                                        const ClusterMetadata& metadata);
 
-/// Sets `poll_us`. A call checks its caller's rights after each fetch, so each topic keeps short
-/// polls for as long as it is read. All other polls are long.
-void ChoosePolls(std::deque<Cursor>* cursors);
+/// How many partitions the cursor's topic has; 0 if it is gone, or another one has its name.
+int32_t PartitionsOfTopic(const Cursor& cursor, const ClusterMetadata& metadata);
+
+/// Appends cursors until the topic of `sibling` has one for each of its `partitions`, and returns
+/// the new ones. kInvalidArgument for too many. Of the other cursors it reads only `where`.
+Result<std::vector<Cursor*>> AddCursors(const Cursor& sibling, int32_t partitions,
+                                        std::deque<Cursor>* cursors);
 
 }  // namespace jangada::server::grpc_api

@@ -100,8 +100,7 @@ def produce_in_stream(task: program.Task) -> None:
 
 
 def read(task: program.Task) -> None:
-    request = log_pb2.ConsumeRequest(partitions=[log_pb2.ConsumePartition(topic=task.feed, partition=0)],
-                                     isolation=common_pb2.ISOLATION_READ_COMMITTED, report_position=True)
+    request = log_pb2.ConsumeRequest(partitions=[log_pb2.ConsumePartition(topic=task.feed, partition=0)])
 
     def stream(log: log_pb2_grpc.LogStub) -> None:
         for response in log.Consume(request):

@@ -10,7 +10,7 @@ from typing import Any
 from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
 from tests.fixture.local_cluster import wait_until
 from tests.server.console.console_client import Client as Console
-from tests.server.grpc.raw_client import METHODS, RawClient
+from tests.server.grpc.raw_client import METHODS, RawClient, Stream
 
 SMALL = ["groups.partitions=1", "transactions.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0",
          "trash.min_free_bytes=0"]  # the trash must not depend on how full the disk is
@@ -379,11 +379,20 @@ class ForwardingTest(AccessCase):
         client.call("Log/Produce", **produce, **secret)
         self.admin.call("Transactions/Init", transactional_id="visible")
 
-        self.grant(who, "describe:held describe:#visible alter")
+        self.grant(who, "read:held describe:#visible alter")
         for asker, name in ((self.admin, "secret"), (client, "")):
             [state] = asker.call("Admin/DescribePartitions", topics=["held"]).partitions
             self.assertEqual(state.holding_transaction.transactional_id, name)
             self.assertGreater(state.holding_transaction.start_ms, 0)
+
+            def is_told(asker: RawClient = asker, name: str = name) -> bool:
+                """A slow machine may miss the moment before the deadline in which the node answers."""
+                stream = Stream(asker.channel, "Log/Consume", asker.metadata, seconds=2)
+                stream.send(partitions=[{"topic": "held"}], stop_at_current_end=True).half_close().end()
+                told = stream.responses.details() or ""
+                self.assertTrue(name or "secret" not in told, told)
+                return "holds back" in told and name in told
+            wait_until(is_told, 40, "a read to the end to name the transaction")
         listed = client.call("Transactions/List", include_ended=True, limit=1)
         self.assertEqual(([one.transactional_id for one in listed.transactions], listed.truncated),
                          (["visible"], False))

@@ -10,4 +10,4 @@ jangada_test(partition_tests
     queues/queue_progress_test.cc queues/queue_storm_test.cc queues/queue_test.cc repeated_batches_test.cc
     retention_stamps_test.cc retention_test.cc timestamp_limits_test.cc unknown_producers_test.cc
     queues/queue_cluster.cc
-  LIBS jangada_test_cluster jangada_visible_batches)
+  LIBS jangada_test_cluster)

@@ -9,7 +9,6 @@
 
 #include "server/partition/append_times.h"
 #include "server/partition/compaction_state.h"
-#include "server/partition/visible_batches.h"
 #include "tests/server/partition/compacted_cluster.h"
 
 namespace jangada::testing {
@@ -172,20 +171,6 @@ TEST(Compaction, SearchesByTimeFindWhatIsLeft) {
   const int leader = cluster.AwaitLeader();
   EXPECT_EQ(cluster.ListOffset(leader, server::kMaxTimestampOffset)->offset, 0);
   EXPECT_EQ(cluster.ListOffset(leader, 3000)->offset, -1);
-}
-
-TEST(Compaction, AnOlderReaderStopsAtTheFirstHole) {
-  CompactedCluster cluster;
-  cluster.Write({"b=1", "a=1"});
-  cluster.Write({"a=2"});
-  cluster.Compact();
-  const auto read = [&cluster](int64_t offset) {
-    return server::BeforeTransactions(cluster.Read(cluster.AwaitLeader(), offset).value(), offset);
-  };
-  EXPECT_EQ(read(0)->batches.size(), 1U);
-  EXPECT_EQ(read(0)->next_offset, 1);
-  EXPECT_EQ(read(1).error().code, ErrorCode::kFailedPrecondition);
-  EXPECT_EQ(read(2)->next_offset, 3);
 }
 
 TEST(Compaction, AFailureIsNamedAndTriedAgain) {

@@ -5,7 +5,6 @@
 #include <string>
 
 #include "server/partition/sequence_errors.h"
-#include "server/partition/visible_batches.h"
 #include "tests/seeds.h"
 #include "tests/server/partition/test_cluster.h"
 #include "tests/server/transactions/transactions_cluster.h"
@@ -246,22 +245,6 @@ TEST(Participant, MarkersAndAbortedRecordsAreNoLagAndNoAnswerToATime) {
   EXPECT_EQ(List(cluster, kLatestOffset).records_end_offset, 2);
   EXPECT_EQ(List(cluster, 1001).offset, -1);
   EXPECT_EQ(List(cluster, kMaxTimestampOffset).timestamp_ms, 1000);
-}
-
-TEST(Participant, AReaderThatKnowsNoTransactionsStopsBeforeTheFirst) {
-  Cluster cluster;
-  Producer producer = cluster.Init("x");
-  ASSERT_TRUE(Append(cluster, BatchOf({"a", "b"})).ok());
-  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"c"}).ok());
-  EndEverywhere(cluster, producer, true);
-  const auto read = [&](int64_t offset) {
-    return BeforeTransactions(
-        cluster.Await(cluster.BeginFetch(kFirstGroup, {.offset = offset})).value(), offset);
-  };
-  EXPECT_EQ(read(1)->batches.size(), 1U);
-  EXPECT_EQ(read(1)->next_offset, 2);
-  EXPECT_EQ(CodeOf(read(2)), ErrorCode::kFailedPrecondition);
-  EXPECT_EQ(CodeOf(read(3)), ErrorCode::kFailedPrecondition) << "the marker";
 }
 
 /// What interleaved transactions have written, told without the partition's help.

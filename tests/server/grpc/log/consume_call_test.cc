@@ -13,6 +13,8 @@ using std::chrono::milliseconds;
 
 class ConsumeTest : public ServiceTest {
  protected:
+  using Received = std::map<int32_t, std::vector<std::string>>;
+
   struct Stream {
     Stream(TestNode& node, const v1::ConsumeRequest& request) : context(Context()) {
       rpc = node.log->Consume(context.get(), request);
@@ -35,6 +37,10 @@ class ConsumeTest : public ServiceTest {
       return values;
     }
     std::map<int32_t, std::vector<std::string>> TakeAll() { return Take(SIZE_MAX); }
+    void AwaitPositions(int partitions) const {
+      v1::ConsumeResponse response;
+      for (int i = 0; i < partitions; ++i) EXPECT_TRUE(rpc->Read(&response));
+    }
     std::unique_ptr<grpc::ClientContext> context;
     std::unique_ptr<grpc::ClientReader<v1::ConsumeResponse>> rpc;
     std::map<int32_t, int64_t> next_offset;
@@ -114,12 +120,10 @@ TEST_F(ConsumeTest, LatestSkipsWhatIsThere) {
   EXPECT_EQ(stream.Take(1)[0], std::vector<std::string>{"new"});
 }
 
-TEST_F(ConsumeTest, AQuietStreamThatAsksIsToldItsStartAndThenGetsSignsOfLife) {
+TEST_F(ConsumeTest, AQuietStreamIsToldItsStartAndThenGetsSignsOfLife) {
   Fill(0, 4);
   v1::ConsumeRequest request = Everything(false);
   request.mutable_partitions(0)->set_at(v1::OFFSET_AT_LATEST);
-  Stream unasked(node_, request);
-  request.set_report_position(true);
   Stream stream(node_, request);
   std::map<int32_t, int64_t> starts;
   v1::ConsumeResponse response;
@@ -131,10 +135,79 @@ TEST_F(ConsumeTest, AQuietStreamThatAsksIsToldItsStartAndThenGetsSignsOfLife) {
   ASSERT_TRUE(stream.rpc->Read(&response));
   EXPECT_EQ(response.next_offset(), starts.at(response.partition()));
   EXPECT_EQ(response.high_watermark(), response.next_offset());
+}
 
-  Produce(node_, One("t", 0, "new"));
-  ASSERT_TRUE(unasked.rpc->Read(&response));
-  EXPECT_EQ(response.records_size(), 1) << "a released program gets no response without news";
+TEST_F(ConsumeTest, AStreamThatEndsBeforeItsFirstRecordTellsTheEndsOfThePartition) {
+  Fill(0, 6);
+  cluster_.DeleteRecords({"t", 0}, 2);
+  v1::ConsumeRequest at_the_end = From(0, 6);
+  at_the_end.set_stop_at_current_end(true);
+  v1::ConsumeRequest empty_range = From(0, 3);
+  empty_range.mutable_partitions(0)->set_end_offset(3);
+  for (const int32_t node : {1, 2}) {
+    for (const v1::ConsumeRequest& request : {at_the_end, empty_range}) {
+      Stream stream(Node(node), request);
+      v1::ConsumeResponse response;
+      ASSERT_TRUE(stream.rpc->Read(&response));
+      EXPECT_TRUE(response.end_reached());
+      EXPECT_EQ(response.high_watermark(), 6);
+      EXPECT_EQ(response.last_stable_offset(), 6);
+      EXPECT_EQ(response.log_start_offset(), 2);
+    }
+  }
+}
+
+TEST_F(ConsumeTest, AWholeTopicIncludesPartitionsThatAreAddedLaterFromTheirBeginning) {
+  v1::ConsumeRequest request = Everything(false);
+  request.mutable_partitions(0)->set_at(v1::OFFSET_AT_LATEST);
+  Stream stream(node_, request);
+  stream.AwaitPositions(3);
+  for (const int32_t partitions : {5, 6}) {
+    cluster_.CreatePartitions("t", partitions);
+    Fill(partitions - 1, 2);
+    EXPECT_EQ(stream.Take(2), (Received{{partitions - 1, {"0", "1"}}}));
+  }
+}
+
+TEST_F(ConsumeTest, AWholeTopicIsResumedAtItsPositionsAndStillGrows) {
+  Fill(0, 3);
+  v1::ConsumeRequest request = Everything(false);
+  for (const int32_t partition : {0, 1, 2}) {
+    *request.add_partitions() = From(partition, partition == 0 ? 2 : 0).partitions(0);
+  }
+  Stream stream(node_, request);
+  EXPECT_EQ(stream.Take(1), (Received{{0, {"2"}}}));
+  cluster_.CreatePartitions("t", 4);
+  Fill(3, 1);
+  EXPECT_EQ(stream.Take(1), (Received{{3, {"0"}}}));
+}
+
+TEST_F(ConsumeTest, AnAddedPartitionIsAwaitedUntilItsLeaderKnowsIt) {
+  Stream stream(node_, Everything(false));
+  stream.AwaitPositions(3);
+  auto metadata = std::make_shared<ClusterMetadata>(*node_.broker.metadata());
+  auto topic = std::make_shared<TopicInfo>(*metadata->FindTopic("t"));
+  topic->partitions.resize(4, topic->partitions.front());
+  metadata->topics["t"] = topic;
+  node_.broker.SetMetadata(metadata);
+  // Three rounds of polls outlast the grace for an unknown partition.
+  const int fetches = node_.broker.fetches;
+  ASSERT_TRUE(Eventually([&] { return node_.broker.fetches >= fetches + 9; }));
+  cluster_.CreatePartitions("t", 4);
+  Fill(3, 1);
+  EXPECT_EQ(stream.Take(1), (Received{{3, {"0"}}}));
+}
+
+TEST_F(ConsumeTest, ATopicThatGrowsBeyondOneCallEndsIt) {
+  Stream stream(node_, Everything(false));
+  stream.AwaitPositions(3);
+  auto metadata = std::make_shared<ClusterMetadata>(*cluster_.metadata());
+  auto topic = std::make_shared<TopicInfo>(*metadata->FindTopic("t"));
+  topic->partitions.resize(kMaxConsumePartitions + 1, topic->partitions.front());
+  metadata->topics["t"] = topic;
+  node_.broker.SetMetadata(metadata);
+  stream.TakeAll();
+  EXPECT_NE(stream.rpc->Finish().error_message().find("at most 1024"), std::string::npos);
 }
 
 TEST_F(ConsumeTest, TimestampStartsAtTheFirstRecordThatIsNotEarlier) {
@@ -289,6 +362,9 @@ TEST_F(ConsumeTest, DeletedTopicEndsTheCall) {
 TEST_F(ConsumeTest, WrongRequestsAreRefusedWithASentence) {
   EXPECT_EQ(EndOf(v1::ConsumeRequest()).error_code(), grpc::StatusCode::INVALID_ARGUMENT);
   v1::ConsumeRequest twice = From(0, 0);
+  *twice.add_partitions() = From(0, 1).partitions(0);
+  EXPECT_NE(EndOf(twice).error_message().find("twice"), std::string::npos);
+  twice = Everything(true);
   twice.add_partitions()->set_topic("t");
   EXPECT_NE(EndOf(twice).error_message().find("twice"), std::string::npos);
   EXPECT_EQ(EndOf(From(9, 0)).error_code(), grpc::StatusCode::NOT_FOUND);

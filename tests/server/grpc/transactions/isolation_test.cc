@@ -7,10 +7,11 @@ namespace jangada::server::testing {
 namespace {
 
 using ::testing::HasSubstr;
+using ::testing::StartsWith;
 
 constexpr auto kCommitted = v1::ISOLATION_READ_COMMITTED;
 constexpr auto kUncommitted = v1::ISOLATION_READ_UNCOMMITTED;
-constexpr auto kUnaware = v1::ISOLATION_UNSPECIFIED;
+constexpr auto kUnset = v1::ISOLATION_UNSPECIFIED;
 
 /// "0 2 ": the offsets of its records, or the first of each batch.
 template <class Response>
@@ -98,16 +99,15 @@ TEST_F(IsolationTest, FetchLeavesOutWhatItsReaderMustNotSee) {
   }
 }
 
-TEST_F(IsolationTest, AReaderThatKnowsNoTransactionsStopsAtTheFirstAndIsToldWhy) {
-  Fill();
+TEST_F(IsolationTest, AnUnsetIsolationIsReadCommitted) {
+  Writer writer = Fill();
   for (const int32_t node : {1, 2}) {
-    EXPECT_EQ(Fetch(node, kUnaware, 0), "0 next 1");
-    for (const int64_t offset : {1, 2, 3, 5}) {
-      EXPECT_EQ(Fetch(node, kUnaware, offset), "FAILED_PRECONDITION");
-      EXPECT_THAT(status_.error_message(), HasSubstr("isolation"));
-    }
-    EXPECT_EQ(Fetch(node, kUnaware, 6), "6 next 7");
-    EXPECT_EQ(Consume(node, ToTheEnd(kUnaware)), "0 FAILED_PRECONDITION");
+    EXPECT_EQ(Fetch(node, kUnset, 0), "0 1 next 5");
+    EXPECT_EQ(List(node, kUnset, v1::OFFSET_AT_LATEST).offset(), 5);
+  }
+  End(writer, false);
+  for (const int32_t node : {1, 2}) {
+    EXPECT_THAT(Consume(node, ToTheEnd(kUnset)), StartsWith("0 1 6 end"));
   }
 }
 
@@ -116,18 +116,52 @@ TEST_F(IsolationTest, TheEndOfAPartitionDependsOnTheReader) {
   for (const int32_t node : {1, 2}) {
     EXPECT_EQ(List(node, kCommitted, v1::OFFSET_AT_LATEST).offset(), 5);
     EXPECT_EQ(List(node, kUncommitted, v1::OFFSET_AT_LATEST).offset(), 7);
-    const auto start = List(node, kUnaware, v1::OFFSET_AT_EARLIEST);
+    const auto start = List(node, kUnset, v1::OFFSET_AT_EARLIEST);
     EXPECT_EQ(start.last_stable_offset(), 5);
     EXPECT_EQ(start.records_end_offset(), 7);
 
-    EXPECT_EQ(Consume(node, ToTheEnd(kCommitted)), "0 1 end 5");
     EXPECT_EQ(Consume(node, ToTheEnd(kUncommitted)), "0 1 3 5 6 end 7");
     v1::ConsumeRequest request = ToTheEnd(kCommitted);
     request.mutable_partitions(0)->set_end_offset(4);  // in a hole
     EXPECT_EQ(Consume(node, request), "0 1 end 4");
     request = ToTheEnd(kCommitted);
-    request.mutable_partitions(0)->set_at(v1::OFFSET_AT_LATEST);
-    EXPECT_EQ(Consume(node, request), "end 5");
+    request.mutable_partitions(0)->set_timestamp_ms(INT64_MAX);
+    EXPECT_EQ(Consume(node, request), "end 7");
+  }
+}
+
+TEST_F(IsolationTest, AReadToTheEndWaitsForTheTransactionsThatWereOpenAtItsStartAndNoOthers) {
+  Writer writer = Fill();
+  const auto context = Context();
+  const auto stream = Node(1).log->Consume(context.get(), ToTheEnd(kCommitted));
+  v1::ConsumeResponse response;
+  ASSERT_TRUE(stream->Read(&response));
+  EXPECT_EQ(OffsetsIn(response), "0 1 ");
+  EXPECT_EQ(response.high_watermark(), 7);
+  Writer later = Init("later");
+  Produce(Node(1), later.Next("stays open"));
+  End(writer, true);
+  ASSERT_TRUE(stream->Read(&response));
+  EXPECT_EQ(OffsetsIn(response), "5 6 ");
+  EXPECT_TRUE(response.end_reached());
+  EXPECT_TRUE(stream->Finish().ok());
+}
+
+TEST_F(IsolationTest, AReadToTheEndNamesTheTransactionThatOutlastsItsDeadline) {
+  Fill();
+  for (const int32_t node : {1, 2}) {
+    // A slow machine may miss the moment before the deadline in which the node answers.
+    ASSERT_TRUE(Eventually([&] {
+      const auto context = Context(std::chrono::seconds(2));
+      const auto stream = Node(node).log->Consume(context.get(), ToTheEnd(kCommitted));
+      for (v1::ConsumeResponse response; stream->Read(&response);) {
+      }
+      status_ = stream->Finish();
+      return status_.ok() || status_.error_message().find("payments") != std::string::npos;
+    }));
+    EXPECT_EQ(Detail(status_).code(), "TIMEOUT");
+    EXPECT_THAT(status_.error_message(),
+                HasSubstr(R"("payments" holds back partition 0 of topic "t" at offset 5)"));
   }
 }
 
@@ -202,12 +236,14 @@ TEST_F(IsolationTest, AHundredMebibytesOfAbortedRecordsNeitherEndNorStallAReader
 class OlderLeader final : public v1::Log::Service {
   grpc::Status Fetch(grpc::ServerContext*, const v1::FetchRequest* request,
                      v1::FetchResponse* response) override {
+    EXPECT_EQ(request->isolation(), kCommitted) << "it gives an unset one another meaning";
     response->set_next_offset(request->offset());
     response->set_high_watermark(9);
     return grpc::Status::OK;
   }
   grpc::Status ListOffsets(grpc::ServerContext*, const v1::ListOffsetsRequest* request,
                            v1::ListOffsetsResponse* response) override {
+    EXPECT_EQ(request->isolation(), kCommitted);
     response->add_answers()->set_offset(request->queries(0).at() == v1::OFFSET_AT_LATEST ? 9 : 8);
     return grpc::Status::OK;
   }
@@ -221,9 +257,9 @@ TEST_F(IsolationTest, AtAnOlderLeaderEverythingIsStable) {
   const auto server = builder.RegisterService(&older).BuildAndStart();
   SetGrpcPort(NodeId(2), static_cast<uint16_t>(port));
 
-  EXPECT_EQ(Fetch(1, kCommitted, 9), "next 9");
+  EXPECT_EQ(Fetch(1, kUnset, 9), "next 9");
   EXPECT_EQ(fetched_.last_stable_offset(), 9);
-  EXPECT_EQ(List(1, kCommitted, v1::OFFSET_AT_LATEST).offset(), 9);
+  EXPECT_EQ(List(1, kUnset, v1::OFFSET_AT_LATEST).offset(), 9);
   EXPECT_EQ(List(1, kCommitted, v1::OFFSET_AT_LATEST).records_end_offset(), 9);
   EXPECT_EQ(List(1, kCommitted, v1::OFFSET_AT_MAX_TIMESTAMP).offset(), 8);
   EXPECT_FALSE(List(1, kCommitted, v1::OFFSET_AT_MAX_TIMESTAMP).has_last_stable_offset());
