@@ -11,6 +11,7 @@
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/forwarding/partition_finder.h"
 #include "server/grpc/forwarding/produce_queue.h"
 #include "server/grpc/intake/expand.h"
 #include "server/grpc/intake/intake.h"
@@ -106,7 +107,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void ReadRequest();
   void TakeRoom(Ticket ticket);
   void Take(Ticket ticket);
-  void Append(Ticket ticket);
+  void Append(Ticket ticket, v1::ProduceRequest& request, const Result<int32_t>& partition);
   void Answer(Ticket ticket, Result<ProduceResult> result);
   void Stop();
   void OnTokenEnded();
@@ -128,6 +129,8 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   Admission admission_;
   CallScope scope_;
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kProduce};
+  const std::shared_ptr<PartitionFinder> finder_ =
+      std::make_shared<PartitionFinder>(shared_.broker, scope_);
   std::shared_ptr<ProduceStreamCall> self_;
   uint64_t stopping_id_ = 0;
   CancellationToken no_more_pauses_;
@@ -226,29 +229,34 @@ void ProduceStreamCall::TakeRoom(Ticket ticket) {
   Taken();
 }
 
-/// Finds the request's partition. A topic that is not known yet holds up the reading for a moment,
-/// since without its partition the request's place in the order is not known either.
+/// A request whose topic is not known yet is set aside, and the stream goes on. If the node has no
+/// room for it to wait, it is refused at once.
 void ProduceStreamCall::Take(Ticket ticket) {
-  shared_.forwarding.Resolve<int32_t>(
-      scope_,
-      [this, turn = shared_.turn++](const ClusterMetadata& metadata) {
-        return PartitionFor(read_.produce(), metadata, turn);
-      },
-      [self = shared_from_this(), ticket = std::move(ticket)](Result<int32_t> partition) mutable {
-        if (partition.ok()) {
-          ticket.where.partition = *partition;
-          self->Append(std::move(ticket));
-        } else {
-          self->Answer(std::move(ticket), partition.error());
-        }
-        self->Taken();
-      });
+  v1::ProduceRequest& request = *read_.mutable_produce();
+  const uint64_t turn = shared_.turn++;
+  const Result<int32_t> partition = finder_->Find(request, turn);
+  const bool is_unknown = PartitionFinder::IsUnknown(partition);
+  const std::string& client = admission_.caller().host;
+  if (is_unknown && !waiting_) waiting_ = shared_.waiting_bytes.TryTake(client, read_weight_);
+  if (!is_unknown || !waiting_) {
+    Append(std::move(ticket), request, partition);
+  } else {
+    finder_->Await(
+        std::move(request), turn,
+        [self = shared_from_this(), ticket = std::move(ticket), room = std::move(waiting_)](
+            v1::ProduceRequest& waited, const Result<int32_t>& found) mutable {
+          self->Append(std::move(ticket), waited, found);
+        });
+  }
+  Taken();
 }
 
-void ProduceStreamCall::Append(Ticket ticket) {
-  Result<Bytes> batch = read_.produce().batch().empty()
-                            ? BatchFrom(read_.produce(), shared_.broker.DateMs())
-                            : Bytes(std::move(*read_.mutable_produce()->mutable_batch()));
+void ProduceStreamCall::Append(Ticket ticket, v1::ProduceRequest& request,
+                               const Result<int32_t>& partition) {
+  if (!partition.ok()) return Answer(std::move(ticket), partition.error());
+  ticket.where.partition = *partition;
+  Result<Bytes> batch = request.batch().empty() ? BatchFrom(request, shared_.broker.DateMs())
+                                                : Bytes(std::move(*request.mutable_batch()));
   if (!batch.ok()) return Answer(std::move(ticket), batch.error());
   std::shared_ptr<ProduceQueue> queue;
   {
@@ -259,7 +267,7 @@ void ProduceStreamCall::Append(Ticket ticket) {
     ++entry.unanswered;
     queue = entry.queue;
   }
-  queue->Add(std::move(*batch), TransactionOf(read_.produce()), ticket.until,
+  queue->Add(std::move(*batch), TransactionOf(request), ticket.until,
              [self = shared_from_this(), ticket](Result<ProduceResult> result) mutable {
                {
                  const std::lock_guard lock(self->mutex_);

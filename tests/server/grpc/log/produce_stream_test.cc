@@ -219,6 +219,47 @@ TEST_F(ProduceStreamTest, ProducerWhoseFirstRequestFailedIsUnknownOnlyUntilThatI
   EXPECT_EQ(Values({"t", 0}), Numbers(3));
 }
 
+TEST_F(ProduceStreamTest, RequestsForMissingTopicsHoldUpNoOther) {
+  // One after the other, they would outlast the stream's deadline.
+  constexpr int kMissing = 200;
+  static_assert(std::chrono::microseconds(kMissing * kUnknownTopicGraceUs) > kTestDeadline);
+  Stream stream(node_);
+  for (int i = 0; i < kMissing; ++i) {
+    stream.Send(i, i % 2 == 0 ? One("missing-" + std::to_string(i), 0, "v") : One("t", 9, "v"));
+  }
+  stream.Send(kMissing, One("t", 0, "healthy"));
+  stream.rpc->WritesDone();
+  const auto acks = stream.Rest();
+  ASSERT_EQ(std::ssize(acks), kMissing + 1);
+  for (const auto& ack : acks) {
+    EXPECT_EQ(ack.error().code(), ack.number() == kMissing ? "" : "UNKNOWN_TOPIC");
+  }
+  EXPECT_TRUE(stream.rpc->Finish().ok());
+}
+
+TEST_F(ProduceStreamTest, RequestsThatWaitForTheirTopicAreNotOvertakenWhenTheNodeHearsOfIt) {
+  const ClusterMetadataPtr before = node_.broker.metadata();
+  CreateTopic("new", 1, NodeId(1));
+  const ClusterMetadataPtr after = node_.broker.metadata();
+  // A slow machine may let the grace pass before the node hears.
+  ASSERT_TRUE(Eventually([&] {
+    node_.broker.SetMetadata(before);
+    Stream stream(node_);
+    stream.Send(0, One("new", 0, "first"));
+    stream.Send(1, One("t", 0, "passes"));
+    stream.Next();
+    node_.broker.SetMetadata(after);
+    stream.Send(2, One("new", -1, "second"));
+    stream.rpc->WritesDone();
+    const auto acks = stream.Rest();
+    if (acks.size() != 2 || acks[0].number() + acks[1].number() != 2) return false;
+    if (acks[0].has_error() || acks[1].has_error()) return false;
+    EXPECT_EQ(acks[0].number(), 0);
+    EXPECT_EQ(acks[0].ack().base_offset() + 1, acks[1].ack().base_offset());
+    return true;
+  }));
+}
+
 TEST_F(ProduceStreamTest, GapOfTheClientsOwnIsAnError) {
   Stream stream(node_);
   stream.Send(0, Sequenced(0));
