@@ -185,7 +185,7 @@ class ExamplesTest(unittest.TestCase):
                 return reader
 
             def settled(topic):
-                return cluster.run("consume", topic, check=False).splitlines()
+                return cluster.run("consume", topic, "--timeout", "2", check=False).splitlines()
 
             def await_more(count):
                 least = min(len(settled("ledger")) + count, COUNT)
@@ -224,7 +224,7 @@ class ExamplesTest(unittest.TestCase):
             def ledger(*words):
                 for name, worker in workers.items():
                     self.assertIsNone(worker.process.poll(), f"{name}: {worker.errors.read_text()}")
-                return [json.loads(line) for line in cluster.run("consume", "ledger", *words).splitlines()]
+                return [json.loads(line) for line in cluster.run("consume", "ledger", "--timeout", "50", *words).splitlines()]
 
             def pay():
                 numbers = range(len(paid), len(paid) + 20)

@@ -73,7 +73,6 @@ class ConsumeInGroupTest(ClusterCase):
         everything = ("consume", "holes", "--isolation", "read-uncommitted")
         self.eventually(lambda: "3" in self.do(*everything), "the record of the open transaction")
         aborted.send_signal(signal.SIGINT)
-        self.eventually(lambda: not self.jangada("consume", "holes").stderr, "the abort")
         self.assertEqual(self.consume("holes"), [1, 2])
         self.assertEqual(self.group("holes")["partitions"][0]["committed"], 5)
         self.assertEqual(self.do(*everything, "--group", "all").split(), ["1", "2", "3"])

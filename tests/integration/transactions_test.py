@@ -100,11 +100,13 @@ class TransactionsTest(ClusterCase):
     def test_a_killed_command_is_named_until_an_operator_aborts_it(self) -> None:
         self.begin(lines("aborted", 100)).kill()
         self.do("produce", self.topic, "--value", "behind it")
-        held = self.jangada("consume", self.topic)
-        self.assertEqual((held.returncode, held.stdout), (0, b""))
-        self.assertIn(b"open transactions hold back the last records of partition 0,1,2", held.stderr)
-        for until in ("end", "2100-01-01T00:00:00Z"):
-            self.assertEqual(self.jangada("consume", self.topic, "--until", until).stderr, held.stderr)
+        for words in ((), ("--until", "2100-01-01T00:00:00Z"), ("--latest",), ("--group", self.topic)):
+            def names_it(words: tuple[str, ...] = words) -> bool:
+                """On a slow machine the short timeout may also end an earlier step."""
+                held = self.jangada("consume", self.topic, *words, "--timeout", "1s")
+                self.assertEqual((held.returncode, held.stdout), (4, b""), held.stderr)
+                return f"readers wait at offset 0 for the transaction of '{self.topic}'" in held.stderr.decode()
+            self.eventually(names_it, f"consume {words} to name the transaction")
         self.assertEqual([(one["transactional_id"], one["last_stable_offset"]) for one in self.holders()],
                          [(self.topic, 0)] * 3)
         self.assertIn(f"readers wait at offset 0 for the transaction of '{self.topic}'", self.do("partition", "list"))
@@ -117,6 +119,21 @@ class TransactionsTest(ClusterCase):
         self.do("transaction", "abort", self.topic, node=3)
         self.await_end()
         self.assertEqual(self.read(), [b"behind it"])
+
+    def test_a_read_to_the_end_waits_for_an_open_transaction(self) -> None:
+        self.do("produce", self.topic, "--partition", "0", "--value", "before")
+        producer = self.begin(lines("open", 30))
+        self.do("produce", self.topic, "--partition", "0", "--value", "behind")
+        readers = [self.enterContext(subprocess.Popen(
+            [*self.cluster.command(), "consume", self.topic, "--timeout", str(PATIENCE), *words],
+            stdout=subprocess.PIPE, bufsize=0)) for words in ((), ("--group", self.topic))]
+        for reader in readers:
+            self.assertEqual(reader.stdout.readline(), b"before\n")
+        self.assertEqual(self.read("--from", "2100-01-01T00:00:00Z"), [])
+        self.ends(producer, 0)
+        for reader in readers:
+            rest = reader.communicate(timeout=2 * PATIENCE)[0].splitlines()
+            self.assertEqual((reader.returncode, sorted(rest)), (0, sorted([b"behind", *lines("open", 30).splitlines()])))
 
     def test_a_second_run_under_the_same_id_fences_the_first(self) -> None:
         for runs, late in enumerate((b"late 1\n", b""), start=1):
@@ -136,9 +153,7 @@ class TransactionsTest(ClusterCase):
         self.assertEqual(self.read(), sorted((lines("before", 100) + lines("after", 100)).splitlines()))
 
     @unittest.skipUnless(RELEASED, SKIP_REASON)
-    def test_a_released_reader_gets_a_transaction_or_else_what_precedes_it_and_a_sentence(self) -> None:
-        usage = subprocess.check_output([RELEASED / "jangada", "consume", "--help"], text=True, timeout=PATIENCE)
-
+    def test_a_released_reader_gets_a_transaction(self) -> None:
         def read() -> subprocess.CompletedProcess[str]:
             return subprocess.run([*self.cluster.command(programs=RELEASED), "consume", self.topic, "--partition", "0"],
                                   capture_output=True, text=True, timeout=PATIENCE, check=False)
@@ -147,8 +162,4 @@ class TransactionsTest(ClusterCase):
         self.assertEqual((ran.returncode, ran.stdout), (0, "plain\n"))
         self.do("produce", self.topic, "--partition", "0", "--value", "committed", "--transaction")
         ran = read()
-        if "--isolation" in usage:
-            self.assertEqual((ran.returncode, ran.stdout), (0, "plain\ncommitted\n"), ran.stderr)
-        else:
-            self.assertEqual((ran.returncode, ran.stdout), (5, "plain\n"), ran.stderr)
-            self.assertRegex(ran.stderr, r"(?i)transaction.*(upgrade|isolation)")
+        self.assertEqual((ran.returncode, ran.stdout), (0, "plain\ncommitted\n"), ran.stderr)

@@ -298,9 +298,12 @@ class Format5DataTest(FingerprintTest, ReleasedDataTest):
 
     def test_its_open_transaction_holds_readers_back_until_it_is_aborted(self) -> None:
         """A transaction's timeout begins anew with each coordinator, so this one is open on any date."""
-        before = self.do("consume", "open")
+        (partition,) = self.json("topic", "describe", "open")["partitions"]
+        before = self.do("consume", "open", "--until", str(partition["holding_transaction"]["last_stable_offset"]))
         self.do("produce", "open", "--value", "behind it")
-        self.assertEqual(self.do("consume", "open"), before)
+        self.assertEqual(self.json("topic", "describe", "open")["partitions"][0]["holding_transaction"],
+                         partition["holding_transaction"])
+        self.assertEqual(self.cli.run("consume", "open", "--timeout", "1s").code, 4)
         self.do("transaction", "abort", "left-open", "--yes")
         harness.wait_until(lambda: self.do("consume", "open") == before + "behind it\n", 90, "readers to go on")
         self.check_transactions_run("transfers")

@@ -1,6 +1,7 @@
 """Transactions of the installed Python package, and the payments service."""
 
 import asyncio
+import datetime
 import itertools
 import json
 import pathlib
@@ -52,7 +53,7 @@ class TransactionTest(ClusterCase):
         with producer.transaction():
             for partition in (0, 1):
                 producer.send(self.topic, "committed", partition=partition).result()
-            self.assertEqual(self.values(), [])
+            self.assertEqual(self.client.end_offsets(self.topic)[1], 0)
             self.refused("INVALID_TRANSACTION_STATE", producer.begin_transaction)
         with producer.transaction():
             pass
@@ -61,6 +62,43 @@ class TransactionTest(ClusterCase):
         producer.close()
         self.expect(b"committed", b"committed")
         self.assertEqual(len(self.values(isolation="read_uncommitted")), 4)
+
+    def open_transaction_between_two_records(self) -> Producer:
+        self.client.produce(self.topic, "before", partition=0)
+        producer = self.enterContext(self.producer(transaction_timeout=10 * WAIT))
+        producer.begin_transaction()
+        producer.send(self.topic, "open", partition=0).result()
+        self.client.produce(self.topic, "behind", partition=0)
+        return producer
+
+    def test_a_read_to_the_end_waits_for_an_open_transaction(self) -> None:
+        producer = self.open_transaction_between_two_records()
+        blocking = self.client.consume(self.topic)
+        self.assertEqual(next(blocking).value, b"before")
+        self.assertEqual(self.values(start=datetime.datetime(2100, 1, 1)), [])
+
+        async def read_and_commit() -> list[bytes | None]:
+            async with jangada.aio.Client(self.cluster.addresses(), timeout=WAIT) as client:
+                records = client.consume(self.topic)
+                first = await anext(records)
+                await asyncio.to_thread(producer.commit_transaction)
+                return [first.value, *[record.value async for record in records]]
+
+        self.assertEqual(asyncio.run(read_and_commit()), [b"before", b"open", b"behind"])
+        self.assertEqual([record.value for record in blocking], [b"open", b"behind"])
+
+    def test_a_read_to_the_end_names_the_transaction_that_outlasts_its_timeout(self) -> None:
+        self.open_transaction_between_two_records()
+        hasty = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=3))
+
+        def names_it() -> bool:
+            """On a slow machine the short timeout may also end an earlier step."""
+            with self.assertRaises(jangada.JangadaError) as raised:
+                list(hasty.consume(self.topic))
+            error = raised.exception
+            return (error.code, error.partition) == ("TIMEOUT", 0) and f"transaction of '{self.topic}'" in str(error)
+
+        wait_until(names_it, WAIT, "the name of the transaction")
 
     def test_a_record_that_fails_aborts_all(self) -> None:
         producer = self.producer()

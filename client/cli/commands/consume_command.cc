@@ -28,8 +28,12 @@ constexpr int64_t kTellTroubleUs = 3'000'000;
 /// How long nothing may come before we look whether what we wait for was deleted.
 constexpr int64_t kLookForDeletedUs = 500'000;
 constexpr int64_t kLookForNewUs = 5'000'000;
+constexpr int64_t kAskForHolderMs = 5'000;
 
 using Kind = StartPosition::Kind;
+
+/// A count is waited for, as if following.
+bool StopsAtEnd(const ConsumeOptions& options) { return !options.follow && options.count == 0; }
 
 /// What follows a partition's number where that alone does not name it.
 std::string OfTopic(const ConsumeOptions& options, const std::string& topic) {
@@ -45,17 +49,21 @@ OffsetQuery QueryOf(const TopicPartition& where, const StartPosition& position) 
 /// A partition as it is when the command begins.
 struct Ends {
   int64_t first = 0;
-  int64_t end = 0;          // for this reader, which an open transaction may hold back
+  int64_t stable_end = 0;   // for this reader, which an open transaction may hold back
+  int64_t end = 0;          // the same, unless the reader waits for those transactions
   int64_t records_end = 0;  // before the markers and aborted records that follow the last record
   int64_t high_watermark = 0;
 };
 
-Ends EndsOf(const OffsetAnswer& earliest, const OffsetAnswer& latest, Isolation isolation) {
-  if (isolation == Isolation::kReadUncommitted) {
-    return {earliest.offset, latest.offset, latest.offset, latest.offset};
+Ends EndsOf(const OffsetAnswer& earliest, const OffsetAnswer& latest,
+            const ConsumeOptions& options) {
+  if (IsolationOf(options) == Isolation::kReadUncommitted) {
+    return {earliest.offset, latest.offset, latest.offset, latest.offset, latest.offset};
   }
-  const int64_t end = latest.last_stable_offset;
-  return {earliest.offset, end, std::min(end, latest.records_end_offset), latest.offset};
+  // A read to the end has every record that was acknowledged before it.
+  const int64_t end = StopsAtEnd(options) ? latest.offset : latest.last_stable_offset;
+  return {earliest.offset, latest.last_stable_offset, end, std::min(end, latest.records_end_offset),
+          latest.offset};
 }
 
 /// Where `position` lies. `at_time`: what the partition answered, if it is a time.
@@ -85,15 +93,12 @@ Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPar
   TRY_ASSIGN(const auto known, context.client.ListOffsets(both_ends, context.timeout_ms));
   TRY_ASSIGN(const auto found, context.client.ListOffsets(positions, context.timeout_ms));
   ReadRanges ranges;
-  std::map<std::string, std::vector<int32_t>> held_back;
   for (size_t i = 0; i < partitions.size(); ++i) {
-    const Ends ends = EndsOf(known[2 * i], known[2 * i + 1], IsolationOf(options));
-    const ReadRange range{.start = OffsetOf(from, ends, found[2 * i]),
-                          .end = OffsetOf(until, ends, found[2 * i + 1])};
-    // An offset behind the transaction is waited for. Every other place is cut short by it.
-    if (ends.end < ends.high_watermark && range.end >= ends.end && until.kind != Kind::kOffset) {
-      held_back[partitions[i].topic].push_back(partitions[i].partition);
-    }
+    const Ends ends = EndsOf(known[2 * i], known[2 * i + 1], options);
+    // A group that begins at the end must not skip the records of an open transaction.
+    const ReadRange range{
+        .start = from.kind == Kind::kEnd ? ends.stable_end : OffsetOf(from, ends, found[2 * i]),
+        .end = OffsetOf(until, ends, found[2 * i + 1])};
     const bool is_found =
         from.kind == Kind::kTime;  // perhaps behind an end that was asked for before
     if (!is_found && (range.start < ends.first || range.start > ends.high_watermark)) {
@@ -105,12 +110,6 @@ Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPar
                        " is not among them; begin at one of them, or with --from beginning or end"};
     }
     ranges[partitions[i]] = range;
-  }
-  if (options.follow || options.count > 0) return ranges;
-  for (const auto& [topic, numbers] : held_back) {
-    std::cerr << "jangada: warning: open transactions hold back the last records of partition "
-              << JoinNumbers(numbers) << OfTopic(options, topic)
-              << "; `jangada transaction list` shows them\n";
   }
   return ranges;
 }
@@ -175,8 +174,7 @@ class Printer {
   }
 
  private:
-  /// A count is waited for, as if following.
-  bool StopsAtEnd() const { return !options_.follow && options_.count == 0; }
+  bool StopsAtEnd() const { return client::StopsAtEnd(options_); }
   bool EndsOnlyByStop() const { return options_.follow && options_.count == 0; }
   bool Done() const {
     return options_.count > 0 ? printed_ >= options_.count : StopsAtEnd() && ends_.empty();
@@ -340,8 +338,10 @@ class Printer {
               "only " + std::to_string(printed_) + " of " + std::to_string(options_.count) +
                   " records came within " + DurationText(context_.timeout_ms) + why};
     }
-    return {ErrorCode::kUnavailable, "no record came for " + DurationText(context_.timeout_ms) +
-                                         ", before the end was reached" + why};
+    return {ErrorCode::kUnavailable,
+            "no record came for " + DurationText(context_.timeout_ms) +
+                ", before the end was reached" +
+                (trouble.empty() ? HeldBackText(context_, options_, unread_) : why)};
   }
 
   const Context& context_;
@@ -413,6 +413,21 @@ Status PrintRanges(const Context& context, const ConsumeOptions& options, const 
 Status ReadRecords(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
                    bool from_beginning, TakeRecord take) {
   return Printer(context, options, RecordFormat(), from_beginning, std::move(take)).Run(ranges);
+}
+
+std::string HeldBackText(const Context& context, const ConsumeOptions& options,
+                         const ReadRanges& ranges) {
+  if (IsolationOf(options) == Isolation::kReadUncommitted) return "";
+  const auto states = context.client.DescribePartitions(options.topics, kAskForHolderMs);
+  if (!states.ok()) return "";
+  for (const PartitionStateView& state : *states) {
+    const auto range = ranges.find(state.where);
+    if (range == ranges.end() || !state.holding_transaction) continue;
+    if (state.holding_transaction->last_stable_offset >= range->second.end) continue;
+    return "; " + HoldingText(state) +
+           "; give a longer --timeout, or end it with `jangada transaction abort`";
+  }
+  return "";
 }
 
 bool OutlastsError(const ConsumeOptions& options, const Error& error) {

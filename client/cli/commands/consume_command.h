@@ -50,6 +50,11 @@ struct ReadRange {
 };
 using ReadRanges = std::map<TopicPartition, ReadRange>;
 
+/// For the message of a read that gives up: names an open transaction that keeps it from the end of
+/// one of `ranges`, beginning with "; ". Empty if there is none.
+std::string HeldBackText(const Context& context, const ConsumeOptions& options,
+                         const ReadRanges& ranges);
+
 /// Reads and prints these ranges; without their ends where a count is given, or --follow. A range
 /// whose rest is deleted meanwhile (by retention, or a trim) is through.
 /// `from_beginning`: a start that was deleted meanwhile is no error.

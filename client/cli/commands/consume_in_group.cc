@@ -326,7 +326,8 @@ class GroupPrinter {
     if (waited_us < context_.timeout_ms * 1000) return {};
     const std::string nothing = "no record came for " + DurationText(context_.timeout_ms);
     if (!trouble.empty()) return Error{ErrorCode::kUnavailable, nothing + ": " + Sentence(trouble)};
-    return Error{ErrorCode::kTimeout, nothing + ", after " + Counted(printed_, "record")};
+    return Error{ErrorCode::kTimeout, nothing + ", after " + Counted(printed_, "record") +
+                                          HeldBackText(context_, options_, beginning_.ranges)};
   }
 
   const Context& context_;

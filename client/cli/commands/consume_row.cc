@@ -86,7 +86,8 @@ Command ConsumeRow() {
       .about = "Print records; stops at the end that the topic had at the start, by default",
       .more =
           "Records of one partition come in the order of their offsets, partitions in any order. "
-          "It continues when leaders change, and gives up when nothing comes for --timeout before "
+          "It continues when leaders change, waits for the transactions that were open at its "
+          "start, and gives up when nothing comes for --timeout before "
           "the end is reached. --follow ends only by an interrupt, with 0, and reports on stderr "
           "what it waits for when no node can be reached. With --timeout it waits only so long for "
           "its first node. If one of several topics is deleted, it reads the others on.",

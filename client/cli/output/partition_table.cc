@@ -19,18 +19,21 @@ Error NoSuchPartition(const std::string& topic, int32_t partition, size_t count)
 std::string HoldingLines(const std::vector<PartitionReport>& reports) {
   std::string lines;
   for (const PartitionReport& report : reports) {
-    const std::optional<HoldingTransaction>& holding = report.state->holding_transaction;
-    if (!holding.has_value()) continue;
-    const std::string& id = holding->transactional_id;
-    lines += Shown(report.state->where) + ": readers wait at offset " +
-             std::to_string(holding->last_stable_offset) + " for " +
-             (id.empty() ? "a transaction" : "the transaction of '" + Printable(id) + "'") +
-             ", open since " + TimeText(holding->start_ms) + "\n";
+    if (report.state->holding_transaction) lines += HoldingText(*report.state) + "\n";
   }
   return lines.empty() ? "" : "\n" + lines;
 }
 
 }  // namespace
+
+std::string HoldingText(const PartitionStateView& state) {
+  const HoldingTransaction& holding = state.holding_transaction.value();
+  const std::string& id = holding.transactional_id;
+  return Shown(state.where) + ": readers wait at offset " +
+         std::to_string(holding.last_stable_offset) + " for " +
+         (id.empty() ? "a transaction" : "the transaction of '" + Printable(id) + "'") +
+         ", open since " + TimeText(holding.start_ms);
+}
 
 Tone ToneOf(Standing standing) {
   switch (standing) {

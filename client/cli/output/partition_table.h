@@ -24,6 +24,9 @@ Result<std::string> TopicIdOf(const Context& context, const std::string& topic);
 /// In which colour it is shown.
 Tone ToneOf(Standing standing);
 
+/// Names the open transaction at which readers wait. REQUIRES: the partition has one.
+std::string HoldingText(const PartitionStateView& state);
+
 /// A row a partition; then a line for each whose readers wait for an open transaction.
 std::string PartitionTable(const std::vector<PartitionReport>& reports, bool with_topic,
                            bool color);

@@ -93,6 +93,7 @@ class Client(BaseClient):
 
         `start` is "beginning", "end", a time, or {partition: offset}, where missing partitions start at the beginning.
         `out_of_range` says where to go on if the log does not have an offset.
+        It waits for the transactions that were open at its start: TIMEOUT if one outlasts the client's timeout.
         FAILED_PRECONDITION if the cluster is restored from a backup meanwhile, since offsets are then used again.
         """
         options = ReadOptions(out_of_range, isolation)

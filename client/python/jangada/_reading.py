@@ -23,6 +23,7 @@ OutOfRange = Literal["error", "beginning", "end"]
 MAX_PARTITIONS = 1024  # of one stream
 MAX_STRETCH = 32  # a stream gets up to so many times its usual time, for a large record on a slow link
 BACKLOG_SECONDS = 0.5  # for the question whether a silent stream had records to bring
+HOLDER_SECONDS = 5.0  # for the question which transaction holds a read back
 _WAYS_ON = "to go on at the oldest record that is left, give out_of_range='beginning', or else out_of_range='end'"
 
 
@@ -159,12 +160,38 @@ class Reading:
                 yield self._reset(error)
                 continue
             is_stuck = self._ends is not None and time.monotonic() - self._last_progress > self._nodes.timeout
+            if is_stuck and error.code == "TIMEOUT":
+                raise self._held_back() or error
             if not error.retriable or is_stuck:
                 raise error
             needs_longer = not was_broken and self._last_progress < began and self._has_backlog()
             self._stretch = min(2 * self._stretch, MAX_STRETCH) if needs_longer else 1
             if self._ends is not None or error.code != "TIMEOUT" or error.reason == "CUT_OFF":
                 self._nodes.pass_over(node)
+
+    def _held_back(self) -> JangadaError | None:
+        """Names an open transaction that keeps a partition from its end, if there is one."""
+        if self._ends is None or self._options.isolation == "read_uncommitted":
+            return None
+        request = admin_pb2.DescribePartitionsRequest(partitions=[
+            common_pb2.PartitionId(topic=topic, partition=partition) for topic, partition in self._positions])
+        try:
+            states = self._nodes.call(lambda node, seconds: node.admin.DescribePartitions(request, timeout=seconds),
+                                      timeout=HOLDER_SECONDS).partitions
+        except JangadaError:
+            return None
+        for state in states:
+            where, holder = TopicPartition(state.topic, state.partition), state.holding_transaction
+            if state.HasField("holding_transaction") and holder.last_stable_offset < self._ends[where]:
+                name = holder.transactional_id
+                who = f"the open transaction of {name!r}" if name else "an open transaction"
+                error = JangadaError(
+                    f"{who} has held back partition {where.partition} of {where.topic} at offset "
+                    f"{holder.last_stable_offset} for more than {self._nodes.timeout:g} s; give the client a longer "
+                    "timeout, or end the transaction with `jangada transaction abort`", "TIMEOUT", True)
+                error.topic, error.partition = where
+                return error
+        return None
 
     def _has_backlog(self) -> bool:
         isolation = self._options.isolation
@@ -212,10 +239,14 @@ class Reading:
         try:
             for response, size in handle.hold(node.consume(request, timeout=seconds)):
                 piece = _decode(response, size)
+                position = self._positions[piece.where]
+                has_moved = response.next_offset != (response.log_start_offset if position is None else position)
+                if not (has_moved or response.end_reached):
+                    continue  # a group would commit the beginning of each empty partition
                 yield piece
                 # To the back, so that the next stream of a slow reader begins with the other partitions.
-                if self._positions.pop(piece.where) != response.next_offset or response.end_reached:
-                    self._last_progress = time.monotonic()
+                del self._positions[piece.where]
+                self._last_progress = time.monotonic()
                 if not response.end_reached:
                     self._positions[piece.where] = response.next_offset
         finally:
@@ -224,7 +255,7 @@ class Reading:
 
 def read_topic(nodes: Nodes, name: str, start: Start, partitions: Sequence[int] | None, follow: bool,
                options: ReadOptions) -> Reading:
-    """Its start and its end are fixed here."""
+    """Its start and its end are fixed here. The end is the high watermark, so it waits for open transactions."""
     if not isinstance(start, datetime | Mapping) and start not in ("beginning", "end"):
         raise ValueError(f"start is 'beginning', 'end', a datetime or {{partition: offset}}, not {start!r}")
     for key in start if isinstance(start, Mapping) else ():
@@ -232,21 +263,20 @@ def read_topic(nodes: Nodes, name: str, start: Start, partitions: Sequence[int] 
             raise ValueError(f"the keys of start are partition numbers, not {key!r}")
     topic = nodes.describe(name)
     chosen = [TopicPartition(name, one) for one in (range(len(topic.partitions)) if partitions is None else partitions)]
-    ends = list_offsets(nodes, chosen, "end", options.isolation)
+    ends = list_offsets(nodes, chosen, "end", "read_uncommitted")
     positions: dict[TopicPartition, int | None] = dict.fromkeys(chosen)
     if isinstance(start, Mapping):
         positions.update((where, start.get(where.partition)) for where in chosen)
-        # An offset behind an open transaction is beyond the end for now, and yet in range.
         beyond = [where for where in chosen if start.get(where.partition, 0) > ends[where]]
-        for where, end in list_offsets(nodes, beyond, "end", "read_uncommitted").items():
-            if start[where.partition] <= end:
-                continue
-            if options.out_of_range == "error":
-                raise JangadaError(f"partition {where.partition} of {name} ends at offset {end}; start there or "
-                                   "before, or give out_of_range='beginning' or 'end'", "OFFSET_OUT_OF_RANGE")
-            positions[where] = ends[where] if options.out_of_range == "end" else None
+        if beyond and options.out_of_range == "error":
+            raise JangadaError(f"partition {beyond[0].partition} of {name} ends at offset {ends[beyond[0]]}; start "
+                               "there or before, or give out_of_range='beginning' or 'end'", "OFFSET_OUT_OF_RANGE")
+        positions.update(list_offsets(nodes, beyond, "end", options.isolation) if options.out_of_range == "end"
+                         else dict.fromkeys(beyond))
     elif start != "beginning":
-        positions.update(ends if start == "end" else list_offsets(nodes, chosen, start, options.isolation))
+        # A read to the end passes the open transactions, so its time may lie behind them.
+        isolation = options.isolation if follow or start == "end" else "read_uncommitted"
+        positions.update(list_offsets(nodes, chosen, start, isolation))
     if not follow:
         positions = {where: offset for where, offset in positions.items() if (offset or 0) <= ends[where]}
     reading = Reading(nodes, positions, options, None if follow else ends, follow and partitions is None)
