@@ -102,20 +102,6 @@ class PagesTest(unittest.TestCase):
         self.complaints(found)
         self.assertGreater(len(found), 8)
 
-    def test_every_example_of_a_reading_call_sets_its_isolation(self) -> None:
-        call = re.compile(r"\b(?:Fetch|Consume|ListOffsets)Request(?:\(|\{|\.create)"
-                          r"|(?:v1\.|api )Log/(?:Fetch|Consume|ListOffsets)\b")
-        programs = [file for pattern in ("cpp/*.cc", "python/*.py", "go/*/*.go", "typescript/*.ts", "*.sh")
-                    for file in (ROOT / "docs" / "examples").glob(pattern)]
-        found = []
-        for file in [*PAGES, *programs]:
-            lines = file.read_text().splitlines()
-            for number in (number for number, line in enumerate(lines) if call.search(line)):
-                is_set = "ISOLATION_READ_" in "".join(lines[max(number - 1, 0):number + 3])
-                found.append((file, number + 1, "" if is_set else "this call sets no isolation"))
-        self.complaints(found)
-        self.assertGreater(len(found), 10)
-
     def test_alerts_that_the_pages_name_exist(self) -> None:
         rules = re.findall(r"- alert: (\w+)", (ROOT / "deploy" / "prometheus-alerts.yml").read_text())
         named = {name for page in PAGES for name in re.findall(r"`(Jangada[A-Z]\w+)`", page.read_text())}

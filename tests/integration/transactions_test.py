@@ -133,7 +133,8 @@ class TransactionsTest(ClusterCase):
         self.ends(producer, 0)
         for reader in readers:
             rest = reader.communicate(timeout=2 * PATIENCE)[0].splitlines()
-            self.assertEqual((reader.returncode, sorted(rest)), (0, sorted([b"behind", *lines("open", 30).splitlines()])))
+            self.assertEqual(reader.returncode, 0)
+            self.assertCountEqual(rest, [b"behind", *lines("open", 30).splitlines()])
 
     def test_a_second_run_under_the_same_id_fences_the_first(self) -> None:
         for runs, late in enumerate((b"late 1\n", b""), start=1):
