@@ -4,6 +4,7 @@ stream. A proxy plays the group, and passes all other calls on to a node. It nee
 
 import concurrent.futures
 import subprocess
+import tempfile
 import threading
 import unittest
 from collections.abc import Iterator
@@ -68,9 +69,12 @@ class WithdrawnRevokeTest(unittest.TestCase):
         server.start()
         self.addCleanup(lambda: server.stop(None).wait())
         words = ["consume", "t", "--group", "g", "--incremental", "--count", "2", "--timeout", str(PATIENCE)]
+        printed = self.enterContext(tempfile.TemporaryFile("w+"))
         member = self.enterContext(subprocess.Popen(
-            [cluster.command()[0], "-b", f"127.0.0.1:{port}", *words], stdout=subprocess.PIPE, text=True))
+            [cluster.command()[0], "-b", f"127.0.0.1:{port}", *words], stdout=printed))
         self.addCleanup(member.kill)
         wait_until(proxy.withdrawn.is_set, PATIENCE, "the revoke to be withdrawn")
         cluster.run("produce", "t", "--value", "after")
-        self.assertEqual(member.communicate(timeout=PATIENCE)[0].split(), ["before", "after"])
+        member.wait(PATIENCE)
+        printed.seek(0)
+        self.assertEqual(printed.read().split(), ["before", "after"])

@@ -1,16 +1,17 @@
 #include "client/cli/commands/consume_in_group.h"
 
 #include <algorithm>
-#include <csignal>
 #include <iostream>
 #include <map>
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
 #include "client/cli/output/record_format.h"
+#include "client/cli/output/record_output.h"
 #include "client/cli/output/sentences.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
@@ -39,33 +40,72 @@ struct Beginning {
   Status unfinished;  // a topic was deleted before its end was read
 };
 
+/// How far a partition is printed, done and committed.
+struct PrintedOffsets {
+  struct Undone {
+    int64_t end = 0;  // in the output
+    int64_t offset = 0;
+  };
+
+  int64_t committed = -1;
+  int64_t printed = 0;  // of the next record to print
+  std::string topic_id = {};
+  std::vector<Undone> undone = {};  // records in a pipe, or in its reader's hands
+  bool is_deleted = false;          // the group has yet to take it away
+
+  void ForgetDone(const RecordOutput& out) {
+    undone.erase(undone.begin(), std::ranges::upper_bound(undone, out.done(), {}, &Undone::end));
+  }
+  int64_t FirstUndone() const { return undone.empty() ? printed : undone.front().offset; }
+};
+using OffsetsByPartition = std::map<TopicPartition, PrintedOffsets>;
+
 void Tell(const std::string& text) { std::cerr << "jangada: " << Sentence(text) << "\n"; }
 
 /// How far a member has come in its partitions: those of one assignment, unless it is incremental.
 class Share {
  public:
   Share(const Context& context, const ConsumeOptions& options, Beginning& beginning,
-        int32_t generation)
+        RecordOutput& out, int32_t generation)
       : context_(context),
         options_(options),
         beginning_(beginning),
+        out_(out),
         generation_(generation),
         consumer_(context.client, {.out_of_range = OutOfRangePolicy::kEarliest,
                                    .isolation = IsolationOf(options),
                                    .warn_out_of_range = false}) {}
 
-  void Assign(const GroupOffset& committed) {
+  /// What `earlier` has in the pipe is not printed again, unless the group's offset has moved.
+  void Assign(const GroupOffset& committed, const OffsetsByPartition& earlier = {}) {
     const ReadRange range = RangeOf(committed.where);
-    const int64_t start = committed.offset < 0 ? range.start : committed.offset;
     const std::string& topic_id = beginning_.topic_ids[committed.where.topic];
-    offsets_[committed.where] = {
-        .committed = committed.offset, .printed = start, .topic_id = topic_id};
+    PrintedOffsets& offsets = offsets_[committed.where];
+    offsets = {.committed = committed.offset,
+               .printed = committed.offset < 0 ? range.start : committed.offset,
+               .topic_id = topic_id};
+    if (const auto found = earlier.find(committed.where);
+        found != earlier.end() && found->second.committed == committed.offset &&
+        found->second.topic_id == topic_id) {
+      offsets = found->second;
+    }
+    const int64_t start = offsets.printed;
     if (StopsAtEnd() && start >= range.end) return;
     unfinished_.insert(committed.where);
     consumer_.Assign(committed.where, Start::Offset(start, topic_id));
   }
 
   bool Has(const TopicPartition& where) const { return offsets_.contains(where); }
+
+  /// The partitions with records that are not done.
+  OffsetsByPartition Undone() {
+    OffsetsByPartition undone;
+    for (auto& [where, offsets] : offsets_) {
+      offsets.ForgetDone(out_);
+      if (!offsets.undone.empty()) undone.emplace(where, offsets);
+    }
+    return undone;
+  }
 
   void KeepOnly(const std::set<TopicPartition>& kept) {
     std::erase_if(offsets_, [&](const auto& entry) {
@@ -84,6 +124,7 @@ class Share {
     }
     TellOfDeleted(polled);
     const int64_t end = StopsAtEnd() ? RangeOf(polled.where).end : INT64_MAX;
+    PrintedOffsets& offsets = offsets_[polled.where];
     std::string out;
     int64_t count = 0;
     std::optional<int64_t> first_unprinted;
@@ -92,23 +133,32 @@ class Share {
         first_unprinted = record.offset;
         break;
       }
+      const size_t before = out.size();
       if (context_.output.json) {
         out += json::Record(polled.where, record);
       } else {
         format.Append(&out, polled.where, record);
       }
+      if (out_.has_reader() && out.size() > before) {
+        offsets.undone.push_back(
+            {.end = out_.written() + std::ssize(out), .offset = record.offset});
+      }
       ++count;
     }
-    TRY(context_.output.PrintRaw(out));
+    TRY(out_.Write(out));
+    offsets.ForgetDone(out_);
     Advance(polled.where, first_unprinted);
     return count;
   }
 
   Status Commit(GroupMember& member) {
     std::vector<GroupOffset> due;
-    for (const auto& [where, offsets] : offsets_) {
-      if (offsets.printed == offsets.committed || offsets.is_deleted) continue;
-      due.push_back({.where = where, .offset = offsets.printed, .topic_id = offsets.topic_id});
+    for (auto& [where, offsets] : offsets_) {
+      offsets.ForgetDone(out_);
+      if (offsets.undone.empty()) offsets.undone.shrink_to_fit();
+      if (offsets.FirstUndone() == offsets.committed || offsets.is_deleted) continue;
+      due.push_back(
+          {.where = where, .offset = offsets.FirstUndone(), .topic_id = offsets.topic_id});
     }
     if (due.empty()) return {};
     Status committed = member.Commit(generation_, due, context_.timeout_ms);
@@ -123,13 +173,6 @@ class Share {
   std::string trouble() const { return consumer_.trouble(); }
 
  private:
-  struct Offsets {
-    int64_t committed = -1;
-    int64_t printed = 0;  // of the next record to print
-    std::string topic_id = {};
-    bool is_deleted = false;  // the group has yet to take it away
-  };
-
   /// A topic that is deleted does not stop the others.
   Result<ConsumedRecords> Poll() {
     Result<ConsumedRecords> polled = consumer_.Poll(kGroupPollMs);
@@ -184,9 +227,10 @@ class Share {
   const Context& context_;
   const ConsumeOptions& options_;
   Beginning& beginning_;
+  RecordOutput& out_;
   const int32_t generation_;
   Consumer consumer_;
-  std::map<TopicPartition, Offsets> offsets_;
+  OffsetsByPartition offsets_;
   std::set<TopicPartition> unfinished_;
   int64_t passed_offsets_ = 0;
 };
@@ -195,11 +239,12 @@ class Share {
 class GroupPrinter {
  public:
   GroupPrinter(const Context& context, const ConsumeOptions& options, Beginning beginning,
-               RecordFormat format)
+               RecordFormat format, RecordOutput& out)
       : context_(context),
         options_(options),
         beginning_(std::move(beginning)),
         format_(std::move(format)),
+        out_(out),
         member_(context.client, {.group = options.group,
                                  .topics = options.topics,
                                  .client_id = "jangada-consume",
@@ -208,12 +253,14 @@ class GroupPrinter {
 
   Status Run() {
     Status read;
-    while (read.ok() && !Done() && !stop_.requested()) read = Step();
+    while (read.ok() && !IsOver() && !stop_.requested()) read = Step();
+    read.ok() && IsOver() ? out_.EndInput() : out_.EndInputEarly();
     const Status committed = share_ ? share_->Commit(member_) : Status();
     if (!read.ok()) return read;
     if (!committed.ok()) return Uncommitted(committed.error());
-    if (Done() && options_.count == 0) return beginning_.unfinished;
-    if (Done() || EndsOnlyByStop()) return {};
+    const bool is_done = Done() && out_.is_all_done();
+    if (is_done && options_.count == 0) return beginning_.unfinished;
+    if (is_done || EndsOnlyByStop()) return {};
     return Error{ErrorCode::kInternal,
                  "stopped after " + Counted(printed_, "record") + ", before the end"};
   }
@@ -224,6 +271,7 @@ class GroupPrinter {
     return options_.count > 0 ? printed_ >= options_.count
                               : share_ && share_->at_end() && !awaits_more_;
   }
+  bool IsOver() const { return Done() && out_.is_all_taken() && earlier_.empty(); }
 
   static Error Uncommitted(const Error& why) {
     const std::string are = why.code == ErrorCode::kTimeout ? "may not be" : "are not";
@@ -237,27 +285,41 @@ class GroupPrinter {
     const bool reads = share_ && member_.trouble().empty();
     TRY_ASSIGN(const Membership membership, member_.Await(version_, reads ? 0 : kGroupPollMs));
     if (membership.version != version_) return Follow(membership);
-    if (reads && share_) {
-      const int64_t limit = options_.count > 0 ? options_.count - printed_ : INT64_MAX;
-      const int64_t passed = share_->passed_offsets();
-      TRY_ASSIGN(const int64_t count, share_->PrintNext(format_, limit));
-      printed_ += count;
-      if (count > 0 || share_->passed_offsets() > passed) waits_since_us_ = NowUs();
-      if (NowUs() >= commit_at_us_ && !Done()) TRY(CommitMeanwhile());
-    }
+    if (reads && share_) TRY(PrintOrAwaitReader());
+    out_.Refresh();
+    if (IsOver()) return {};
+    TRY(out_.CheckReader());
+    if (reads && share_ && NowUs() >= commit_at_us_) TRY(CommitMeanwhile());
     return Done() ? Status() : CheckPatience();
+  }
+
+  Status PrintOrAwaitReader() {
+    if (Done()) {
+      out_.Pause();
+      return {};
+    }
+    const int64_t limit = options_.count > 0 ? options_.count - printed_ : INT64_MAX;
+    const int64_t passed = share_->passed_offsets();
+    TRY_ASSIGN(const int64_t count, share_->PrintNext(format_, limit));
+    printed_ += count;
+    if (count > 0 || share_->passed_offsets() > passed) waits_since_us_ = NowUs();
+    if (Done()) commit_at_us_ = NowUs() + kCommitEveryUs;  // a fast reader needs only the last
+    return {};
   }
 
   Status Follow(const Membership& membership) {
     version_ = membership.version;
     if (options_.topics.size() > 1 && !membership.partitions.empty()) NoteNewTopics();
     if (options_.incremental) return FollowIncrementally(membership);
+    if (share_) out_.EndInputEarly();
     TRY(CommitMeanwhile());
+    if (share_) earlier_ = share_->Undone();
     share_.reset();
     waits_since_us_ = NowUs();
     if (membership.phase == Phase::kReading) {
-      Share& share = share_.emplace(context_, options_, beginning_, membership.generation);
-      for (const GroupOffset& committed : membership.partitions) share.Assign(committed);
+      Share& share = share_.emplace(context_, options_, beginning_, out_, membership.generation);
+      for (const GroupOffset& committed : membership.partitions) share.Assign(committed, earlier_);
+      earlier_.clear();
     } else if (membership.phase != Phase::kJoining) {
       member_.Release(version_);
     }
@@ -276,11 +338,17 @@ class GroupPrinter {
 
   Status FollowIncrementally(const Membership& membership) {
     if (std::exchange(losses_, membership.losses) != membership.losses) share_.reset();
-    if (membership.phase == Phase::kRevoking) TRY(CommitMeanwhile());
+    if (membership.phase == Phase::kRevoking) {
+      const auto is_revoked = [&](const auto& one) {
+        return membership.revoked.contains(one.first);
+      };
+      if (share_ && std::ranges::any_of(share_->Undone(), is_revoked)) out_.EndInputEarly();
+      TRY(CommitMeanwhile());
+    }
     // A later version may withdraw the revoke, and has only the offsets with which the partitions
     // first came. So they stay in the share until they are released.
     if (membership.phase != Phase::kReading && !member_.Release(version_)) return {};
-    Share& share = share_ ? *share_ : share_.emplace(context_, options_, beginning_, 0);
+    Share& share = share_ ? *share_ : share_.emplace(context_, options_, beginning_, out_, 0);
     std::set<TopicPartition> kept;
     for (const GroupOffset& held : membership.partitions) {
       if (membership.revoked.contains(held.where)) continue;
@@ -316,6 +384,7 @@ class GroupPrinter {
       waits_since_us_ = NowUs();
       told_trouble_ = false;
     }
+    if (!out_.is_all_taken() && !EndsOnlyByStop()) waits_since_us_ = NowUs();
     const int64_t waited_us = NowUs() - waits_since_us_;
     if (EndsOnlyByStop()) {
       if (waited_us >= kTellGroupTroubleUs && !std::exchange(told_trouble_, true)) {
@@ -334,9 +403,11 @@ class GroupPrinter {
   Beginning beginning_;
   const RecordFormat format_;
   const StopSignal stop_;
+  RecordOutput& out_;
   GroupMember member_;
   uint64_t version_ = 0;        // of the membership that it follows
   std::optional<Share> share_;  // absent while it joins
+  OffsetsByPartition earlier_;  // what the last share has left in the pipe, until the next one
   uint64_t losses_ = 0;
   bool awaits_more_ = false;
   int64_t printed_ = 0;
@@ -359,14 +430,8 @@ Status PrintInGroup(const Context& context, const ConsumeOptions& options,
   for (const std::string& topic : options.topics) {
     TRY_ASSIGN(beginning.topic_ids[topic], TopicIdOf(context, topic));
   }
-  // A reader such as `head` that goes away ends the command only once it has left the group.
-  sigset_t broken_pipe, before;
-  sigemptyset(&broken_pipe);
-  sigaddset(&broken_pipe, SIGPIPE);
-  pthread_sigmask(SIG_BLOCK, &broken_pipe, &before);
-  Status printed = GroupPrinter(context, options, std::move(beginning), std::move(format)).Run();
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  return printed;
+  RecordOutput out(context.output);
+  return GroupPrinter(context, options, std::move(beginning), std::move(format), out).Run();
 }
 
 }  // namespace jangada::client

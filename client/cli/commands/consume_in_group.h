@@ -1,5 +1,5 @@
-// jangada consume --group: prints the partitions that the group assigns, and commits what was
-// printed. Blocks; one thread.
+// jangada consume --group: prints the partitions that the group assigns, and commits what is
+// done (record_output.h). Blocks; one thread.
 #pragma once
 
 #include "client/cli/commands/consume_command.h"

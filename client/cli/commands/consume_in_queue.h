@@ -1,5 +1,6 @@
-// jangada consume --queue: a worker whose work is to print. It accepts a record only after stdout
-// has taken all of it, and gives back the others without the cost of a delivery.
+// jangada consume --queue: a worker whose work is to print. It accepts a record once it is done
+// (record_output.h). It retries the one at which a pipe's reader has ended, and gives back the
+// others without the cost of a delivery.
 #pragma once
 
 #include "client/cli/commands/consume_command.h"

@@ -32,7 +32,8 @@ std::vector<Option> ConsumeOptionRows(ConsumeOptions* options, bool* from_beginn
        .value = "GROUP",
        .target = &options->group,
        .help = "Join this consumer group: share the partitions with its members, begin at its "
-               "offsets (at --from where it has none), and commit what was printed"},
+               "offsets (at --from where it has none), and commit what is done, as "
+               "--queue defines it"},
       {.names = "--incremental",
        .target = &options->incremental,
        .help = "With --group: give up only the partitions that move, as Kafka's consumers do "
@@ -41,7 +42,10 @@ std::vector<Option> ConsumeOptionRows(ConsumeOptions* options, bool* from_beginn
        .value = "QUEUE",
        .target = &options->queue,
        .help = "Work in this queue, which is created if need be: share the records with its "
-               "workers, accept each once it is written to stdout, and stop when none is waiting",
+               "workers, accept each once it is done, and stop when none is waiting. A record is "
+               "done once a file or a terminal has it, or the reader of a pipe takes the next. "
+               "The reader's last record is done when the input ends, or if the reader is still "
+               "there shortly before the lock ends: after 24s by default, and in a group",
        .refuses_empty = true},
       {.names = "-n,--count",
        .value = "N",

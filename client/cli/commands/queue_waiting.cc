@@ -1,12 +1,14 @@
 #include "client/cli/commands/queue_waiting.h"
 
 #include <algorithm>
+#include <map>
 
 #include "client/admin/queues.h"
 #include "client/cli/commands/queue_command.h"
 #include "client/cli/context.h"
 #include "client/cli/output/exit_code.h"
 #include "client/cli/output/queue_report.h"
+#include "client/cli/parser/values.h"
 
 namespace jangada::client {
 
@@ -43,6 +45,19 @@ Result<QueueRest> RestOfQueue(Client& client, const std::string& queue,
     rest.trouble = "the queue does not read " + topic + " yet";
   }
   return rest;
+}
+
+std::optional<QueueLocks> LocksOfQueue(Client& client, const std::string& queue,
+                                       int64_t timeout_ms) {
+  const auto described = QueueCalls{client, timeout_ms}.Describe(queue);
+  if (!described.ok()) return std::nullopt;
+  std::map<std::string, std::string> settings;
+  for (const auto& setting : described->settings()) settings[setting.name()] = setting.value();
+  const std::optional<int64_t> duration_ms =
+      ParseInteger(settings["share.record.lock.duration.ms"]);
+  if (!duration_ms) return std::nullopt;
+  return QueueLocks{.duration_ms = *duration_ms,
+                    .are_renewed = settings["share.renew.acknowledge.enable"] != "false"};
 }
 
 }  // namespace jangada::client

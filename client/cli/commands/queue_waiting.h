@@ -1,8 +1,9 @@
 // What a queue has left to do in some topics: tells `jangada consume --queue` when it may end.
-// Blocks; one thread.
+// Also how long the queue's locks last. Blocks; one thread.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,5 +22,14 @@ struct QueueRest {
 /// An error will last; those that may pass make it incomplete.
 Result<QueueRest> RestOfQueue(Client& client, const std::string& queue,
                               const std::vector<std::string>& topics, int64_t timeout_ms);
+
+struct QueueLocks {
+  int64_t duration_ms = 0;
+  bool are_renewed = true;
+};
+
+/// nullopt: the queue does not exist yet, or no node has answered.
+std::optional<QueueLocks> LocksOfQueue(Client& client, const std::string& queue,
+                                       int64_t timeout_ms);
 
 }  // namespace jangada::client
