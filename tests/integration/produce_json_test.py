@@ -3,8 +3,10 @@
 import base64
 import json
 import subprocess
+import time
 from typing import Any
 
+from tests.fixture.closed_cluster import ClosedCluster
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 EVERY_KIND: list[dict[str, Any]] = [
@@ -22,6 +24,10 @@ EVERY_KIND: list[dict[str, Any]] = [
 
 def lines(*records: Any) -> bytes:
     return b"".join(json.dumps(record).encode() + b"\n" for record in records)
+
+
+def aged(value: str, days: int) -> dict[str, Any]:
+    return {"key": value, "value": value, "timestamp_ms": round((time.time() - days * 86_400) * 1000)}
 
 
 class ProduceJsonTest(ClusterCase):
@@ -91,9 +97,41 @@ class ProduceJsonTest(ClusterCase):
         other = "1" if by_key == "0" else "0"
         self.assertEqual(self.do(*produce, "--json", "--partition", other, data=record)[0], other)
 
-    def test_it_warns_where_the_topic_does_not_keep_what_is_restored(self) -> None:
-        old = lines({"value": "v", "timestamp_ms": 1_000})
-        self.do("topic", "create", "week")
-        self.refused(0, "deletes those older than", "produce", "week", "--json", data=old)
-        self.do("topic", "alter", "week", "--set", "message.timestamp.type=LogAppendTime")
-        self.refused(0, "has replaced the records' timestamps", "produce", "week", "--json", data=old)
+    def test_a_line_that_retention_would_delete_is_refused_before_it_is_sent(self) -> None:
+        data = lines(aged("young", 6), aged("old", 8), {"value": "new"})
+        for number, (words, written) in enumerate([([], ["young"]), (["--transaction"], []), (["--at-offset=0"], [])]):
+            topic = f"week-{number}"
+            ran = self.jangada("produce", topic, "--create", "--json", *words, data=data)
+            self.assertEqual((ran.returncode, ran.stdout), (5, b""), ran)
+            self.assertRegex(ran.stderr.decode(), r"line 2: .* older than 7d; .*retention\.ms=-1.* --skip-expired")
+            self.assertEqual([record["value"] for record in self.records(topic)], written)
+
+    def test_such_lines_are_skipped_and_counted_on_request(self) -> None:
+        data = lines(aged("oldest", 9), aged("young", 6), aged("old", 8), {"value": "new"})
+        for number, words in enumerate([[], ["--transaction"], ["--at-offset=0"], ["--print-offsets"]]):
+            topic = f"mature-{number}"
+            self.refused(0, "skipped 2 records older than the 7d", "produce", topic, "--create", "--json",
+                         "--skip-expired", *words, data=data)
+            self.assertEqual([record["value"] for record in self.records(topic)], ["young", "new"])
+        ran = self.jangada("produce", "mature-0", "--json", "--skip-expired", "-o", "json", data=data)
+        self.assertEqual([json.loads(ran.stdout)[field] for field in ("sent", "skipped")], [2, 2])
+        self.refused(2, "--skip-expired needs --json", "produce", "mature-0", "--skip-expired")
+
+    def test_an_old_line_is_taken_where_the_topic_keeps_it(self) -> None:
+        old = lines(aged("old", 8))
+        for topic, setting in (("month", "retention.ms=30d"), ("keys", "cleanup.policy=compact")):
+            self.do("topic", "create", topic, "--set", setting)
+            self.do("produce", topic, "--json", "--skip-expired", data=old)
+            self.assertEqual(len(self.records(topic)), 1)
+        self.do("topic", "create", "stamps", "--set", "message.timestamp.type=LogAppendTime")
+        self.refused(0, "has replaced the records' timestamps", "produce", "stamps", "--json", data=old)
+
+    def test_a_user_who_cannot_see_the_retention_is_told_so(self) -> None:
+        with ClosedCluster(nodes=1) as cluster:
+            alice = cluster.user("alice")
+            cluster.run("topic", "create", "hers")
+            cluster.allow(alice, "--producer", "--topic", "hers")
+            words = ("produce", "hers", "--json", "--value", json.dumps(aged("old", 8)))
+            self.assertIn("needs the right describe-configs", cluster.run_as(alice, *words).stderr)
+            cluster.allow(alice, "--operation", "describe-configs", "--topic", "hers")
+            self.assertEqual(cluster.run_as(alice, *words).returncode, 5)

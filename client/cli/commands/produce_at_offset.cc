@@ -59,6 +59,7 @@ Status ProduceAtOffset(const Context& context, const ProduceOptions& options,
   ConditionalWriter writer(context.client, where);
   TRY_ASSIGN(const AppendOutcome outcome,
              writer.AppendAt(options.at_offset, records, context.timeout_ms));
+  if (outcome.appended) input.records.PrintWarnings();
   const std::string end = std::to_string(outcome.end_offset);
   if (outcome.appended || context.output.json) {
     TRY(Answer(context,

@@ -10,7 +10,6 @@
 #include <condition_variable>
 #include <cstdio>
 #include <cstring>
-#include <iostream>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -247,6 +246,10 @@ Status CheckOptions(const ProduceOptions& options) {
     return Error{ErrorCode::kInvalidArgument,
                  "--repartition needs --json and excludes --partition; leave it out"};
   }
+  if (options.skip_expired && !options.json) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "--skip-expired needs --json, since other lines have no timestamps; leave it out"};
+  }
   if (!options.values.empty() && !options.file.empty()) {
     return Error{ErrorCode::kInvalidArgument,
                  "--value and a file exclude each other; give one of them"};
@@ -289,6 +292,10 @@ std::vector<Option> OptionRows(ProduceOptions* options, std::vector<std::string>
           {.names = "--repartition",
            .target = &options->repartition,
            .help = "With --json: place records by key, not in the partition that they name"},
+          {.names = "--skip-expired",
+           .target = &options->skip_expired,
+           .help = "With --json: skip and count the lines that are older than the topic's "
+                   "retention.ms. Otherwise the first such line is refused"},
           {.names = "-k,--key", .value = "K", .target = key, .help = "The key of every record"},
           {.names = "--key-separator",
            .value = "S",
@@ -407,13 +414,13 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   progress.Wipe();
   TRY(outcome.Verdict(sent, all_sent));
   if (!input_read.ok()) return AfterProducing(sent, input_read.error());
-  for (const std::string& warning : records.Warnings()) {
-    std::cerr << "jangada: warning: " << warning << "\n";
-  }
+  records.PrintWarnings();
   if (options.print_offsets) return {};
   const double seconds = static_cast<double>(NowUs() - started_us) / 1e6;
-  return Answer(context, json::Produced(options.topic, sent, outcome.acknowledged(), seconds),
-                "produced " + Counted(sent, "record") + " to " + options.topic);
+  return Answer(
+      context,
+      json::Produced(options.topic, sent, outcome.acknowledged(), records.skipped(), seconds),
+      "produced " + Counted(sent, "record") + " to " + options.topic);
 }
 
 Command ProduceRow() {
@@ -446,7 +453,8 @@ Command ProduceRow() {
                    {"Restore what `consume -o json` wrote",
                     "jangada produce events --json events.jsonl"}},
       .json =
-          R"({"topic": "string", "sent": "integer", "acknowledged": "integer", "seconds": "number"}
+          R"({"topic": "string", "sent": "integer", "acknowledged": "integer", "skipped": "integer",
+ "seconds": "number"}
 # with --print-offsets, a line for each record in place of that:
 {"partition": "integer", "offset": "integer", "line": "integer"}
 # with --at-offset:

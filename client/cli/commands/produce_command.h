@@ -20,13 +20,14 @@ struct ProduceOptions {
   std::string key_separator;  // empty: none
   int32_t key_field = 0;      // the word, counted from 1, that is the key; 0: none
   std::vector<std::string> headers;
-  bool raw = false;          // a mark before the text and carriage returns are kept
-  bool null_values = false;  // an empty value is none: a tombstone
-  int32_t partition = -1;    // -1: the key decides
-  double rate = 0;           // records per second; 0: as fast as they go
-  bool json = false;         // each line is a record as `consume -o json` writes it
-  bool repartition = false;  // of such a record, "partition" is ignored
-  bool create = false;       // the topic, if there is none
+  bool raw = false;           // a mark before the text and carriage returns are kept
+  bool null_values = false;   // an empty value is none: a tombstone
+  int32_t partition = -1;     // -1: the key decides
+  double rate = 0;            // records per second; 0: as fast as they go
+  bool json = false;          // each line is a record as `consume -o json` writes it
+  bool repartition = false;   // of such a record, "partition" is ignored
+  bool skip_expired = false;  // such a record is left out if retention would delete it at once
+  bool create = false;        // the topic, if there is none
   bool print_offsets = false;
   std::string compression = "none";
   std::string partitioner = "murmur2_random";

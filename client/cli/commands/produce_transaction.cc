@@ -225,12 +225,11 @@ Status ProduceInTransaction(const Context& context, const ProduceOptions& option
   TRY(transaction.Begin(producer_options));
   if (const Status sent = transaction.SendAll(); !sent.ok()) return transaction.Abort(sent.error());
   TRY(transaction.Commit());
-  for (const std::string& warning : input.records.Warnings()) {
-    std::cerr << "jangada: warning: " << warning << "\n";
-  }
+  input.records.PrintWarnings();
   const int64_t count = transaction.sent();
   const double seconds = static_cast<double>(NowUs() - started_us) / 1e6;
-  return Answer(context, json::Produced(options.topic, count, count, seconds),
+  return Answer(context,
+                json::Produced(options.topic, count, count, input.records.skipped(), seconds),
                 "committed " + Counted(count, "record") + " to " + options.topic);
 }
 

@@ -1,6 +1,7 @@
 #include "client/cli/input/record_source.h"
 
 #include <algorithm>
+#include <iostream>
 #include <utility>
 
 #include "base/printable.h"
@@ -21,6 +22,18 @@ constexpr size_t kLargestBatchBytes = (16 << 20) - (4 << 10);
 std::string SettingOf(const TopicView& topic, const std::string& key) {
   const auto found = topic.configs.find(key);
   return found == topic.configs.end() ? "" : found->second;
+}
+
+bool ReplacesTimestamps(const TopicView& topic) {
+  return Trimmed(SettingOf(topic, "message.timestamp.type")) == "LogAppendTime";
+}
+
+int64_t RetentionOfTimestampsMs(const TopicView& topic) {
+  return ReplacesTimestamps(topic) ? -1 : RetentionInEffect(topic).value_or(Retention()).ms;
+}
+
+bool IsOlderThan(int64_t timestamp_ms, int64_t age_ms) {
+  return (WallNowUs() / 1000) - timestamp_ms > age_ms;
 }
 
 bool TakesKeysFromLines(const ProduceOptions& options) {
@@ -53,6 +66,7 @@ RecordSource::RecordSource(const ProduceOptions& options, const TopicView& topic
       topic_(topic),
       headers_(std::move(headers)),
       max_batch_bytes_(MaxBatchBytes(topic)),
+      retention_ms_(RetentionOfTimestampsMs(topic)),
       lines_(fd, stop, options.raw ? LineSource::Form::kRaw : LineSource::Form::kText) {}
 
 Result<std::optional<std::string>> RecordSource::NextLine() {
@@ -77,14 +91,29 @@ Result<std::optional<std::string>> RecordSource::NextLineOfFile() {
 }
 
 Result<std::optional<PlacedRecord>> RecordSource::Next() {
-  std::optional<std::string> line;
-  do {
-    TRY_ASSIGN(line, NextLine());
+  for (;;) {
+    TRY_ASSIGN(std::optional<std::string> line, NextLine());
     if (!line) return std::optional<PlacedRecord>();
-  } while (options_.json && line->find_first_not_of(" \t\r") == line->npos);
-  Result<PlacedRecord> placed = FromLine(*std::move(line));
-  if (!placed.ok()) return AtThisLine(placed.error());
-  return std::optional(*std::move(placed));
+    if (options_.json && line->find_first_not_of(" \t\r") == line->npos) continue;
+    Result<PlacedRecord> placed = FromLine(*std::move(line));
+    if (!placed.ok()) return AtThisLine(placed.error());
+    if (!IsExpired(placed->record)) return std::optional(*std::move(placed));
+    if (!options_.skip_expired) return AtThisLine(Expired(placed->record));
+    ++skipped_;
+  }
+}
+
+bool RecordSource::IsExpired(const Record& record) const {
+  return record.timestamp_ms > 0 && retention_ms_ >= 0 &&
+         IsOlderThan(record.timestamp_ms, retention_ms_);
+}
+
+Error RecordSource::Expired(const Record& record) const {
+  return {ErrorCode::kFailedPrecondition,
+          "the record is from " + TimeText(record.timestamp_ms) + ", but topic '" + options_.topic +
+              "' deletes those older than " + DurationText(retention_ms_) +
+              "; raise its retention, as with `jangada topic alter " + options_.topic +
+              " --set retention.ms=-1`, or leave such lines out with --skip-expired"};
 }
 
 Error RecordSource::AtThisLine(const Error& error) const {
@@ -118,34 +147,35 @@ Result<PlacedRecord> RecordSource::FromJson(const std::string& line) {
   return placed;
 }
 
-std::vector<std::string> RecordSource::Warnings() const {
-  std::vector<std::string> warnings;
+void RecordSource::PrintWarnings() const {
+  const auto warn = [](const std::string& text) {
+    std::cerr << "jangada: warning: " << text << "\n";
+  };
   if (keyless_lines_ > 0) {
     const std::string missing = options_.key_field > 0
                                     ? "word " + std::to_string(options_.key_field)
                                     : "the separator '" + Printable(options_.key_separator) + "'";
-    warnings.push_back("produced " + Counted(keyless_lines_, "record") +
-                       " without a key, from lines that lack " + missing + "; the first is line " +
-                       std::to_string(first_keyless_line_));
+    warn("produced " + Counted(keyless_lines_, "record") + " without a key, from lines that lack " +
+         missing + "; the first is line " + std::to_string(first_keyless_line_));
   }
-  if (std::string warning = TimestampWarning(); !warning.empty())
-    warnings.push_back(std::move(warning));
-  return warnings;
+  if (skipped_ > 0) {
+    warn("skipped " + Counted(skipped_, "record") + " older than the " +
+         DurationText(retention_ms_) + " that topic '" + options_.topic + "' keeps");
+  }
+  if (const std::string warning = TimestampWarning(); !warning.empty()) warn(warning);
 }
 
 std::string RecordSource::TimestampWarning() const {
-  if (!oldest_ms_ || topic_.configs_hidden) return "";
-  if (SettingOf(topic_, "message.timestamp.type") == "LogAppendTime") {
+  if (!oldest_ms_) return "";
+  if (ReplacesTimestamps(topic_)) {
     return "topic '" + options_.topic +
            "' has replaced the records' timestamps; only a topic with "
            "message.timestamp.type=CreateTime keeps them";
   }
-  const int64_t retention_ms = RetentionOf(topic_.configs).ms;
-  if (retention_ms < 0) return "";
-  if (WallNowUs() / 1000 - *oldest_ms_ <= retention_ms) return "";
-  return "the records go back to " + TimeText(*oldest_ms_) + ", but topic '" + options_.topic +
-         "' deletes those older than " + DurationText(retention_ms) +
-         "; to keep all, produce them into a topic with a longer retention.ms";
+  if (!topic_.configs_hidden || !IsOlderThan(*oldest_ms_, RetentionOf({}).ms)) return "";
+  return "the records go back to " + TimeText(*oldest_ms_) + ", and topic '" + options_.topic +
+         "' may delete them at once; to check its retention, this command needs the right "
+         "describe-configs on it";
 }
 
 }  // namespace jangada::client

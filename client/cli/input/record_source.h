@@ -23,17 +23,21 @@ class RecordSource {
                std::vector<RecordHeader> headers, int fd, const StopSignal& stop);
 
   /// nullopt at the end, or when a stop was asked for. The error of a line that is wrong, or too
-  /// large for the topic, names it.
+  /// large or too old for the topic, names it.
   Result<std::optional<PlacedRecord>> Next();
 
   /// Of the last record, counted from 1.
   int64_t line_number() const { return line_number_; }
-  /// What the user may not expect of the records that were read.
-  std::vector<std::string> Warnings() const;
+  /// The lines that --skip-expired has left out.
+  int64_t skipped() const { return skipped_; }
+  /// Says on stderr what the user may not expect of the records that were read.
+  void PrintWarnings() const;
 
  private:
   /// What the topic's settings do to the timestamps that were read; empty: nothing.
   std::string TimestampWarning() const;
+  bool IsExpired(const Record& record) const;
+  Error Expired(const Record& record) const;
   Result<std::optional<std::string>> NextLine();
   Result<std::optional<std::string>> NextLineOfFile();
   Result<PlacedRecord> FromLine(std::string line);
@@ -44,10 +48,12 @@ class RecordSource {
   const TopicView& topic_;
   const std::vector<RecordHeader> headers_;
   const size_t max_batch_bytes_;
+  const int64_t retention_ms_;  // of the records' own timestamps; -1: no limit is known
   LineSource lines_;
   std::optional<Result<std::optional<std::string>>>
       line_ahead_;  // read to see if another is the last
   int64_t line_number_ = 0;
+  int64_t skipped_ = 0;
   int64_t keyless_lines_ = 0;  // that should have held a key
   int64_t first_keyless_line_ = 0;
   std::optional<int64_t> oldest_ms_;  // of the timestamps that were read

@@ -372,9 +372,13 @@ std::string OffsetsAt(const std::string& topic, const std::string& at,
   return Document({{"topic", topic}, {"at", at}, {"partitions", std::move(list)}});
 }
 
-std::string Produced(const std::string& topic, int64_t sent, int64_t acknowledged, double seconds) {
-  return Document(
-      {{"topic", topic}, {"sent", sent}, {"acknowledged", acknowledged}, {"seconds", seconds}});
+std::string Produced(const std::string& topic, int64_t sent, int64_t acknowledged, int64_t skipped,
+                     double seconds) {
+  return Document({{"topic", topic},
+                   {"sent", sent},
+                   {"acknowledged", acknowledged},
+                   {"skipped", skipped},
+                   {"seconds", seconds}});
 }
 
 std::string Acknowledged(int32_t partition, int64_t offset, int64_t line) {

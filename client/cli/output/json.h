@@ -84,7 +84,8 @@ std::string Ends(const std::string& topic, const std::vector<PartitionOffsets>& 
 std::string OffsetsAt(const std::string& topic, const std::string& at,
                       const std::map<int32_t, OffsetAnswer>& answers);
 
-std::string Produced(const std::string& topic, int64_t sent, int64_t acknowledged, double seconds);
+std::string Produced(const std::string& topic, int64_t sent, int64_t acknowledged, int64_t skipped,
+                     double seconds);
 /// One line.
 std::string Acknowledged(int32_t partition, int64_t offset, int64_t line);
 /// One line. Bytes that are no UTF-8 go as base64, under another name.
