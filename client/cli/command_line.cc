@@ -306,7 +306,8 @@ std::vector<Option> OptionsOf(GlobalOptions* values) {
        .one_of = {"table", "json"}},
       {.names = "-y,--yes",
        .target = &values->yes,
-       .help = "Do not ask before something is destroyed"},
+       .help = "Answer yes to all questions. Without a terminal, a command that would delete or "
+               "skip records permanently needs it, or exits with 5"},
       {.names = "-h,--help", .target = &values->help, .help = "What a command does and takes"}};
   for (Option& option : OptionsOf(&values->security)) options.push_back(std::move(option));
   return options;

@@ -21,6 +21,15 @@ Status Confirm(const Context& context, const std::string& question) {
   return Error{ErrorCode::kFailedPrecondition, "nothing was done; answer y, or give --yes"};
 }
 
+Status ConfirmLoss(const Context& context, const std::string& question,
+                   const std::function<bool()>& loses_records) {
+  if (context.assume_yes || StdinIsTerminal()) return Confirm(context, question);
+  if (loses_records && !loses_records()) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               "nothing was done, because records may be lost and there is no terminal to ask \"" +
+                   question + "\"; give --yes to confirm"};
+}
+
 Status Answer(const Context& context, const std::string& json, const std::string& sentence) {
   return context.output.Print(context.output.json ? json : sentence + "\n");
 }

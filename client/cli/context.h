@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -27,9 +28,15 @@ struct Context {
 /// Whether somebody sits at a terminal, and has not answered beforehand.
 bool MayAsk(const Context& context);
 
-/// Asks on the terminal whether to go on; where nobody can answer, or --yes was given: yes.
-/// kFailedPrecondition: the answer was no.
+/// For a change that loses no record, or can be undone. Asks on the terminal whether to go on;
+/// where nobody can answer, or --yes was given: yes. kFailedPrecondition: the answer was no.
 Status Confirm(const Context& context, const std::string& question);
+
+/// As Confirm, for a change that deletes records or skips them permanently: where nobody can
+/// answer, it needs --yes. Only then is `loses_records` called, if it is given, and false lets the
+/// change go on. It must answer true where it cannot tell.
+Status ConfirmLoss(const Context& context, const std::string& question,
+                   const std::function<bool()>& loses_records = nullptr);
 
 /// The answer as JSON, or as a sentence.
 Status Answer(const Context& context, const std::string& json, const std::string& sentence);

@@ -97,7 +97,7 @@ def clean_with_jangada(cluster: Cluster, topic: str, path: pathlib.Path) -> Cost
     produce(cluster.addresses("kafka"), topic, path)
 
     def clean() -> None:
-        cluster.run("topic", "alter", topic, "--set", "cleanup.policy=compact")
+        cluster.run("topic", "alter", topic, "--set", "cleanup.policy=compact", "--yes")
         cluster.run("topic", "compact", topic, "--wait", timeout=PATIENCE)
     return cost_of(cluster.pid(1), clean)
 

@@ -332,7 +332,7 @@ def empty_disk(lab, chance):
             raise LabError(f"node {number} came back with an empty disk and was not refused")
         if code == 0 or f"jangada node remove {number}" not in node.log.read_text(errors="replace"):
             raise LabError(f"node {number}, wiped, did not say how to bring it back: {node.last_lines()}")
-        retry(lambda: lab.run_command("node", "remove", str(number)))
+        retry(lambda: lab.run_command("node", "remove", str(number), "--yes"))
         retry(lambda: lab.run_command("node", "add", str(number)))
         lab.start(number)
         lab.wait_whole()
@@ -392,7 +392,7 @@ def out_and_in(lab, chance):
         number = numbers[0]
         node = lab.nodes[number]
         node.expected_end = True
-        retry(lambda: lab.run_command("node", "remove", str(number)))
+        retry(lambda: lab.run_command("node", "remove", str(number), "--yes"))
         if node.wait(60) is None:
             raise LabError(f"node {number} was removed, and did not end")
         hold(chance, 0, 3)

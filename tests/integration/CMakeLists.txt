@@ -36,6 +36,9 @@ jangada_python_test(dev_faults_test FILE dev_test.py::FaultTest LABELS integrati
 jangada_python_test(second_cluster_test FILE second_cluster_test.py::RefusalTest LABELS integration)
 jangada_python_test(second_cluster_variants_test FILE second_cluster_test.py::VariantsTest LABELS integration extended)
 
+jangada_python_test(consent_test LABELS integration)
+jangada_python_test(consume_pipe_test LABELS integration extended)
+
 foreach(case Growth Bulk Shrink Replacement)
   string(TOLOWER balance_${case}_test name)
   jangada_python_test(${name} FILE balance_test.py::${case}Test LABELS integration extended)

@@ -146,7 +146,7 @@ class BackupCommandsTest(CliTest):
 
         self.refused(5, "only reads the backup", *apply, "--force")
         self.refused(5, "--force", "bucket", "take-over")
-        self.assertIn("generation 1", self.table("bucket take-over", "--force"))
+        self.assertIn("generation 1", self.table("bucket take-over", "--force", "--yes"))
         self.await_backup(lambda backup: backup["state"] == "running", "the new owner to upload")
         self.await_upload()
         self.assertNotIn("does not own", self.table("status"))
@@ -157,7 +157,7 @@ class BackupCommandsTest(CliTest):
         topic = self.topic(records=20)
         self.await_upload()
         until = ("--until", f"@{self.await_upload()}")
-        self.table("topic delete", topic, "--purge")
+        self.table("topic delete", topic, "--purge", "--yes")
         self.topic(records=1)
         self.await_upload()
 
@@ -171,11 +171,13 @@ class BackupCommandsTest(CliTest):
         self.assertRegex(ran.out, r"bucket +no")
         self.assertIn("`jangada bucket erase`", ran.err)
         self.assertIn("(--until)", self.cli.on_a_terminal("bucket", "erase", typed=b"n\n").out)
+        for words in ("bucket erase", "node erase --bucket", "bucket take-over --force"):
+            self.refused(5, "give --yes", *words.split())
         self.assertIsNone(self.json("bucket status")[0]["erase_ms"])
-        self.assertTrue(self.json("node erase", "--bucket")[0]["bucket_erased"])
+        self.assertTrue(self.json("node erase", "--bucket", "--yes")[0]["bucket_erased"])
         self.assertEqual([key for key in self.bucket.objects() if b"record 19" in self.bucket.read(key)], [])
         self.refused(3, "", "cluster", "restore", *until)
-        self.assertEqual(self.both("bucket erase")[1]["erased_ms"], self.json("bucket status")[0]["erased_ms"])
+        self.assertEqual(self.both("bucket erase", "--yes")[1]["erased_ms"], self.json("bucket status")[0]["erased_ms"])
 
     def test_a_restore_needs_the_rights_of_a_recovery_and_its_changes_are_audited(self):
         self.start()
@@ -192,7 +194,7 @@ class BackupCommandsTest(CliTest):
         cluster.allow(olga, "--topic", "*", "--operation", "describe")
         for words in (["cluster restore", "--save", str(self.plan)],
                       ["cluster restore", "--apply", str(self.plan), "--force"],
-                      ["bucket take-over"], ["bucket verify"], ["bucket erase"]):
+                      ["bucket take-over"], ["bucket verify"], ["bucket erase", "--yes"]):
             self.table(*words, *olga.options())
 
         def audited():

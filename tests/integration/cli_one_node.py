@@ -69,7 +69,7 @@ class OneNodeTest(CliTest):
             self.assertIn(name, str(run("topic trash")))
             run("topic undelete", name)
             run("topic delete", name)
-            run("topic purge", name)
+            run("topic purge", name, "--yes")
             self.refused(3, "the trash holds no topic", "topic", "undelete", name)
 
     def test_config_set_list_unset(self):
@@ -109,12 +109,12 @@ class OneNodeTest(CliTest):
 
     def test_topic_trim_by_offset_time_and_end(self):
         name = self.topic(records=10)
-        trimmed = self.json("topic trim", name, "--partition", "0", "--before", "4")[0]
+        trimmed = self.json("topic trim", name, "--partition", "0", "--before", "4", "--yes")[0]
         self.assertEqual(trimmed["partitions"], [{"partition": 0, "start": 4}])
         self.assertEqual(self.table("consume", name, "--count", "1"), "record 4\n")
-        self.assertRegex(self.table("topic trim", name, "--before", "end"), r"PARTITION  START\n0 +10\n")
+        self.assertRegex(self.table("topic trim", name, "--before", "end", "--yes"), r"PARTITION  START\n0 +10\n")
         self.json("topic trim", name, "--before", "2000-01-01T00:00:00Z")
-        self.refused(5, "11", "topic", "trim", name, "--partition", "0", "--before", "11")
+        self.refused(5, "11", "topic", "trim", name, "--partition", "0", "--before", "11", "--yes")
         self.refused(2, "not a position in a topic", "topic", "trim", name, "--before", "noon")
         self.refused(2, "needs --before", "topic", "trim", name)
 
@@ -145,7 +145,7 @@ class OneNodeTest(CliTest):
         reset = self.json("group reset-offsets", "readers", name, "--to", "beginning")[0]
         self.assertEqual(reset, {"group": "readers", "changed": True,
                                  "partitions": [{"topic": name, "partition": 0, "offset": 0}]})
-        self.table("group reset-offsets", "readers", name, "--partition", "0", "--to", "4")
+        self.table("group reset-offsets", "readers", name, "--partition", "0", "--to", "4", "--yes")
         table, described = self.both("group describe", "readers")
         self.assertRegex(table, rf"TOPIC +PARTITION +COMMITTED +END +LAG +LAG-SECONDS +MEMBER\n{name} +0 +4 +10 +6 +\d+\.\d +-\n")
         self.assertEqual((described["state"], described["door"], described["lag_records"]), ("empty", None, 6))
@@ -160,7 +160,7 @@ class OneNodeTest(CliTest):
                                    "missed_records": 0, "type": "classic"})
         self.table("group reset-offsets", "readers", name, "--to", "2000-01-01T00:00:00Z")
         self.assertEqual(self.json("group describe", "readers")[0]["lag_records"], 10)
-        self.json("group reset-offsets", "readers", name, "--to", "end")
+        self.json("group reset-offsets", "readers", name, "--to", "end", "--yes")
         self.assertEqual(self.json("group describe", "readers")[0]["lag_seconds"], 0)
         self.refused(5, "holds the offsets 0 to 10, not 11", "group", "reset-offsets", "readers", name, "--to", "11")
         self.refused(2, "not a position in a topic", "group", "reset-offsets", "readers", name, "--to", "noon")

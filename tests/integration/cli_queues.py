@@ -31,8 +31,7 @@ class QueueCommandsTest(CliTest):
 
     def work(self, queue, *words):
         ran = self.cli.run("consume", queue, "--queue", queue, "--timeout", str(PATIENCE), *words)
-        self.assertEqual(ran.code, 0, ran)
-        self.assertRegex(ran.err, r"\Ajangada: warning: each job is accepted as soon as it is in the pipe.*\n\Z")
+        self.assertEqual((ran.code, ran.err), (0, ""), ran)
         return ran.out.splitlines()
 
     def blocked_worker(self, queue, in_flight):
@@ -89,7 +88,7 @@ class QueueCommandsTest(CliTest):
         self.table("queue create", jobs, jobs, "--set", f"{LIMIT}=1")
         worker, _ = self.blocked_worker(jobs, 4)
         self.assertIn("WORKER", self.table("queue describe", jobs))
-        self.refused(5, "has workers", "queue", "delete", jobs)
+        self.refused(5, "has workers", "queue", "delete", jobs, "--yes")
         worker.terminate()
         self.assertEqual(worker.wait(PATIENCE), 0)
         worker, pipe = self.blocked_worker(jobs, 4)
@@ -100,7 +99,7 @@ class QueueCommandsTest(CliTest):
 
         self.blocked_worker(jobs, 4)[0].kill()
         wait_until(lambda: self.described(jobs)["dead"] == 4, PATIENCE, "the records to be dead")
-        self.table("topic trim", jobs, "--before", "2")
+        self.table("topic trim", jobs, "--before", "2", "--yes")
         [redriven] = self.json("queue redrive", jobs)[0]["partitions"]
         self.assertEqual((redriven["redriven"], redriven["gone_offsets"]), (2, [{"first": 0, "last": 1}]))
         self.assertRegex(self.table("queue redrive", jobs), rf"{jobs} +0 +0 +0 +0 +-\n")
@@ -130,11 +129,12 @@ class QueueCommandsTest(CliTest):
         self.assertTrue(self.json("queue dead", jobs, "--count", "2")[0]["has_more"])
         self.refused(2, "either --offsets or --all", "queue", "discard", jobs)
         self.refused(2, "ranges such as 7,10-12", "queue", "redrive", jobs, "--offsets", "5-3")
-        self.assertEqual(self.json("queue discard", jobs, "--offsets", "0-7,9")[0]["partitions"][0]["discarded"], 9)
+        [discarded] = self.json("queue discard", jobs, "--offsets", "0-7,9", "--yes")
+        self.assertEqual(discarded["partitions"][0]["discarded"], 9)
         self.assertEqual(self.json("queue redrive", jobs, "--offsets", "1,10")[0]["partitions"][0]["redriven"], 1)
         self.assertEqual([one["offset"] for one in self.json("queue dead", jobs)[0]["records"]], [8, 11])
         self.assertEqual(self.work(jobs), ["record 10"])
-        self.assertRegex(self.table("queue discard", jobs, "--all"), rf"{jobs} +0 +2 +0\n")
+        self.assertRegex(self.table("queue discard", jobs, "--all", "--yes"), rf"{jobs} +0 +2 +0\n")
         self.table("queue delete", jobs)
 
     def test_work_runs_commands_at_once_and_lets_them_finish_after_a_signal(self):
@@ -172,7 +172,7 @@ class QueueCommandsTest(CliTest):
         self.blocked_worker(jobs, 1)[0].kill()
         wait_until(lambda: (self.described(jobs)["dying"], self.described(jobs)["workers"]) == (1, []),
                    PATIENCE, "the record to be condemned")
-        self.refused(5, "dead letters to write", "queue", "delete", jobs)
+        self.refused(5, "dead letters to write", "queue", "delete", jobs, "--yes")
 
     def test_options_without_a_meaning_in_a_queue_are_refused(self):
         for words in (["--from", "beginning"], ["--until", "end"], ["--group", "g"], ["--incremental"], ["--latest"],

@@ -158,7 +158,7 @@ class CompactionTest(ClusterCase):
         self.do("topic", "create", "spread", "--partitions", "3")
         written = updates(300, keys=30)
         self.do("produce", "spread", "--json", data=lines_of(written))
-        self.do("topic", "alter", "spread", "--set", "cleanup.policy=compact", node=2)
+        self.do("topic", "alter", "spread", "--set", "cleanup.policy=compact", "--yes", node=2)
         ran = Cli(self.cluster.address(3)).on_a_terminal("topic", "compact", "spread", "--wait", "--timeout", "60")
         self.assertEqual(ran.code, 0, ran)
         self.assertRegex(ran.out, re.compile(r"\[[#.]{30}\] \d+% .*compacted 3 partitions of spread", re.DOTALL))

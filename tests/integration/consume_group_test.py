@@ -54,12 +54,12 @@ class ConsumeInGroupTest(ClusterCase):
         self.assertEqual(self.consume("late", "--from", "end"), [])
         self.produce("late", range(3, 10))
         self.assertEqual(self.consume("late", "--until", "5"), [3, 4])
-        self.do("topic", "trim", "late", "--before", "8")
+        self.do("topic", "trim", "late", "--before", "8", "--yes")
         ran = self.jangada("consume", "late", "--group", "late")
         self.assertEqual((ran.returncode, ran.stdout), (0, b"8\n9\n"))
         self.assertIn(b"skipped 3 records of partition 0 of late", ran.stderr)
         self.produce("late", range(10, 12))
-        self.do("topic", "trim", "late", "--before", "end")
+        self.do("topic", "trim", "late", "--before", "end", "--yes")
         self.assertEqual(self.jangada("consume", "late", "--group", "late").returncode, 0)
         self.assertEqual(self.group("late")["partitions"][0]["committed"], 12)
 
@@ -80,7 +80,7 @@ class ConsumeInGroupTest(ClusterCase):
 
         self.do("group", "reset-offsets", "holes", "holes", "--to", "2")
         self.do("produce", "holes", data=b"4\n")
-        self.do("topic", "trim", "holes", "--before", "5")
+        self.do("topic", "trim", "holes", "--before", "5", "--yes")
         self.assertEqual((self.group("holes")["missed_records"], self.group("holes")["lag_records"]), (0, 1))
         ran = self.jangada("consume", "holes", "--group", "holes")
         self.assertEqual((ran.stdout, ran.stderr), (b"4\n", b""))

@@ -63,7 +63,7 @@ class SlipsTest(ClusterCase):
         self.assertEqual(self.declined(*alter, "retention.ms=7d", "--set", "retention.bytes=1GiB"), "")
         self.assertEqual(self.json("topic", "describe", "events")["configs"],
                          {"retention.ms": "604800000", "retention.bytes": "1073741824"})
-        self.do(*alter, "retention.ms=7")  # a script is asked nothing
+        self.do(*alter, "retention.ms=7", "--yes")
 
     def test_a_default_or_a_policy_that_deletes_records_asks_too(self) -> None:
         self.topic("archive", 0, "retention.ms=-1")
@@ -73,7 +73,7 @@ class SlipsTest(ClusterCase):
         self.assertIn("about 1 of its 2 records", self.declined(*alter, "--reset", "retention.ms"))
         compact = (*alter, "--reset", "retention.ms", "--set", "cleanup.policy=compact")
         self.assertIn("keep only the last of its 2 records for each key", self.declined(*compact))
-        self.do(*compact)
+        self.do(*compact, "--yes")
         self.assertIn("about 1 of its 2 records", self.declined(*alter, "--reset", "cleanup.policy"))
 
     def test_an_option_that_erases_the_trash_or_offsets_asks(self) -> None:
@@ -90,7 +90,7 @@ class SlipsTest(ClusterCase):
     def test_a_group_whose_unread_records_were_deleted_is_shown_so(self) -> None:
         self.topic("orders", 10)
         self.do("group", "reset-offsets", "billing", "orders", "--to", "3")
-        self.do("topic", "trim", "orders", "--before", "end")
+        self.do("topic", "trim", "orders", "--before", "end", "--yes")
         described = self.json("group", "describe", "billing")
         self.assertEqual((described["missed_records"], described["partitions"][0]["missed_records"]), (7, 7))
         self.assertIn(("billing", 7), [(one["group"], one["missed_records"])

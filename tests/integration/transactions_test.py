@@ -114,7 +114,7 @@ class TransactionsTest(ClusterCase):
                          ("ongoing", 3, MAX_TIMEOUT_MS))
         reset = self.json("group", "reset-offsets", "late", self.topic, "--to", "end", "--dry-run")
         self.assertEqual([one["offset"] for one in reset["partitions"]], [0, 0, 0])
-        self.do("transaction", "abort", self.topic, node=3)
+        self.do("transaction", "abort", self.topic, "--yes", node=3)
         self.await_end()
         self.assertEqual(self.read(), [b"behind it"])
 

@@ -227,7 +227,7 @@ class Format2DataTest(ReleasedDataTest):
         def is_mentioned() -> bool:
             causes = json.loads(self.cli.run("status", "-o", "json").out)["causes"]
             return any(cause["kind"] == "compaction_not_started" for cause in causes)
-        self.assertIn("finalize-upgrade", self.cli.run("topic", "compact", "state").err)
+        self.assertIn("finalize-upgrade", self.cli.run("topic", "compact", "state", "--yes").err)
         self.do("cluster", "finalize-upgrade")
         # With these a topic that compacts would do so at once, as `witness` shows.
         eager = ("--set", "cleanup.policy=compact", "--set", "max.compaction.lag.ms=1", "--set", "segment.ms=1")
@@ -245,7 +245,8 @@ class Format2DataTest(ReleasedDataTest):
         last = {(one["partition"], one["key"]): one["offset"] for one in before}
         left = [one for one in before if one["key"] is None or last[one["partition"], one["key"]] == one["offset"]]
         self.assertLess(len(left), len(before))
-        self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE)
+        self.assertIn("give --yes", self.cli.run("topic", "compact", "state").err)
+        self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE, "--yes")
         harness.wait_until(lambda: records() == left, 60, "the last of each key, and the records without one")
         harness.wait_until(lambda: not is_mentioned(), 90, "the notice to go")
         self.assertEqual(self.cli.run("produce", "state", "--value", "without a key").code, 2)
@@ -290,7 +291,7 @@ class Format5DataTest(FingerprintTest, ReleasedDataTest):
         self.assertEqual(self.fingerprint(), expected)
         self.wait_for_upgrade(from_level=10)
         self.do("cluster", "finalize-upgrade")
-        self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE)
+        self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE, "--yes")
         self.cluster.kill(1, 2, 3)
         self.start()
         self.assertEqual(feature_level(self.cluster), NEWEST_LEVEL)

@@ -177,7 +177,7 @@ class CutOverTest(MirrorCase):
                 mirror.await_ends({(late, 0): 0})
             self.assertEqual(self.committed(), {0: 2})
         promoted = json.loads(self.target.run("mirror", "promote", "--source-lost", "--topics", mirror.topics,
-                                              "-o", "json"))
+                                              "--yes", "-o", "json"))
         self.assertRegex("\n".join(promoted["notes"]),
                          f"{output}/0 ends at offset 0, and may lack the last [0-9]+s; it lacks at least 6 records")
         self.assertEqual(self.here.produce(output, "goes on here").offset, 0)

@@ -13,6 +13,7 @@ import jangada
 
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.local_cluster import Cluster
+from tests.integration.cli_harness import Cli
 from tests.mirror.mirror_case import SETTINGS, MirrorCase, causes, eventually, kafka_settings
 from tests.mirror.mirroring import PATIENCE, Mirror, write_properties
 from tests.mirror.proxy import rewriting_proxy
@@ -39,7 +40,9 @@ class OmissionsTest(MirrorCase):
         return eventually(lambda: [one for one in mirror.status()["omissions"] if text in one["text"]], text)[0]
 
     def lose_source(self, mirror):
-        said = self.target.run("mirror", "promote", "--source-lost", "--topics", mirror.topics, "-o", "json")
+        promote = ("mirror", "promote", "--source-lost", "--topics", mirror.topics)
+        self.assertRegex(Cli(self.target.addresses()).run(*promote).err, r"(?s)\A  \S.*\njangada: .*give --yes")
+        said = self.target.run(*promote, "--yes", "-o", "json")
         return "\n".join(json.loads(said)["notes"])
 
     def test_a_refused_topic_is_named_and_holds_the_offsets_until_it_is_deleted(self):
@@ -175,6 +178,7 @@ class OmissionsTest(MirrorCase):
             self.assertEqual([record.offset for record in self.here.consume(self.name)], list(range(end)))
         self.assertIn("jangada mirror trim", eventually(lambda: causes(self.target).get("mirror_keeps_records"),
                                                         "the warning")["text"])
+        self.assertIn("give --yes", Cli(self.target.addresses()).run("mirror", "trim", "--topics", self.name).err)
         self.target.run("mirror", "trim", "--topics", self.name, "--yes")
         self.assert_equal_records()
         self.assertNotIn("mirror_keeps_records", causes(self.target))

@@ -169,8 +169,8 @@ Command BucketEraseRow() {
               "`jangada cluster restore --until` cannot go back to an earlier moment. It deletes "
               "no record that can still be read, and no topic in the trash. In a full bucket it "
               "first deletes the chunks of purged topics, which needs no upload. A bucket with "
-              "versioning keeps what is deleted. Asks first on a terminal; --yes answers "
-              "beforehand. `jangada node erase` does the same for the nodes' disks.",
+              "versioning keeps what is deleted. Asks first, or needs --yes. "
+              "`jangada node erase` does the same for the nodes' disks.",
           .examples = {{"After a topic with personal data was purged", "jangada bucket erase"}},
           .json = R"({"erased_ms": "integer"})",
           .also = {"shred", "wipe", "sanitize"},
@@ -187,8 +187,10 @@ struct TakeOverOptions {
 
 Status TakeOverBucket(const Context& context, const TakeOverOptions& options) {
   TRY_ASSIGN(const std::string url, BucketUrl(context));
-  TRY(Confirm(context, "make this cluster the owner of the backup in " + url +
-                           ", so that no other cluster can upload to it?"));
+  TRY(ConfirmLoss(context,
+                  "make this cluster the owner of the backup in " + url +
+                      ", so that no other cluster can upload to it?",
+                  [&options] { return options.force; }));
   v1::TakeOverBackupRequest request;
   request.set_force(options.force);
   request.set_upload_again(options.upload_again);
@@ -210,7 +212,7 @@ Command BucketTakeOverRow() {
           "After a rehearsal, or a restore from copied directories, a cluster reads its backup "
           "and uploads nothing. This makes it the owner, and the former owner stops "
           "uploading. Refused if that one wrote within the last minute. Asks first on a "
-          "terminal; --yes answers beforehand.",
+          "terminal. Without one, --force needs --yes.",
       .options = {{.names = "--force",
                    .target = &options->force,
                    .help = "Also if the owner wrote within the last minute, or has newer records"},
@@ -236,8 +238,9 @@ bool HasBucket(const Context& context) { return BucketUrl(context).ok(); }
 
 Status ConfirmBucketErasure(const Context& context) {
   TRY_ASSIGN(const std::string url, BucketUrl(context));
-  return Confirm(context, "erase all deleted records from " + url +
-                              ", so that no restore can go back (--until) to a moment before now?");
+  return ConfirmLoss(context,
+                     "erase all deleted records from " + url +
+                         ", so that no restore can go back (--until) to a moment before now?");
 }
 
 Result<int64_t> EraseBucket(const Context& context) {

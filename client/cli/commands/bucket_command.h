@@ -10,7 +10,7 @@ namespace jangada::client {
 /// False also where that cannot be found out.
 bool HasBucket(const Context& context);
 
-/// Asks on a terminal. kFailedPrecondition: the answer was no, or the cluster has no bucket.
+/// kFailedPrecondition: it was not confirmed, or the cluster has no bucket.
 Status ConfirmBucketErasure(const Context& context);
 
 /// Waits until it is done. Answers the date before which all that was deleted has left the bucket.

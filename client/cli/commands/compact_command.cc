@@ -80,7 +80,7 @@ Status CompactTopic(const Context& context, const CompactOptions& options) {
   const std::string& topic = options.topic;
   TRY_ASSIGN(const auto partitions, PartitionsOf(context, topic, options.partitions));
   TRY_ASSIGN(const TopicView asked, TopicNamed(context, topic));
-  if (MayAsk(context) && asked.awaits_compaction) TRY(ConfirmCompaction(context, topic));
+  if (asked.awaits_compaction) TRY(ConfirmCompaction(context, topic));
   TRY_ASSIGN(const auto clean_points,
              context.client.CompactTopic(topic, partitions, context.timeout_ms));
   const std::string what = Counted(std::ssize(clean_points), "partition") + " of " + topic;
@@ -106,7 +106,7 @@ Command CompactTopicRow() {
       .more =
           "Topics whose cleanup.policy includes compact do this by themselves once enough has "
           "changed. One that had the policy before the cluster knew compaction does so only after "
-          "this command, which then asks first on a terminal. Records within "
+          "this command, which then asks first, or needs --yes. Records within "
           "min.compaction.lag.ms, and those from the oldest open transaction on, are spared.",
       .arguments = {TopicArgument(&options->topic)},
       .options = {PartitionOption(&options->partitions),

@@ -74,8 +74,8 @@ Command SetRow() {
       .more =
           "The cluster stores the values. They override each node's file and command line, "
           "also after restarts and on nodes that join later. Several options change all "
-          "together or not at all. Times and sizes take units, such as 7d or 1GiB. On a terminal "
-          "it asks before an option erases topics in the trash or the offsets of groups.",
+          "together or not at all. Times and sizes take units, such as 7d or 1GiB. It asks, "
+          "or needs --yes, before an option erases topics in the trash or the offsets of groups.",
       .arguments = {{.names = "SETTING",
                      .target = words.get(),
                      .help = "KEY=VALUE; a single one also as KEY VALUE",

@@ -20,8 +20,9 @@ constexpr int64_t kCountTimeoutMs = 3'000;
 /// The most that trash.min_free_bytes=auto adds to storage.min_free_bytes.
 constexpr int64_t kAutoTrashReserveBytes = int64_t{10} << 30;
 
+/// A person can decide without the count. A script is refused without it, and so waits longer.
 int64_t CountTimeoutMs(const Context& context) {
-  return std::min(context.timeout_ms, kCountTimeoutMs);
+  return MayAsk(context) ? std::min(context.timeout_ms, kCountTimeoutMs) : context.timeout_ms;
 }
 
 // ---- topics ----
@@ -162,23 +163,28 @@ std::string OffsetsLoss(const Context& context, const ConfigChanges& changes,
 }  // namespace
 
 Status ConfirmCompaction(const Context& context, const std::string& topic) {
-  if (!MayAsk(context)) return {};
-  const std::string records = ItsRecords(context, topic);
-  if (records == "its 0 records") return {};
-  return Confirm(context, "let " + topic + " keep only the last of " + records +
-                              " for each key, permanently, and refuse records without a key?");
+  if (context.assume_yes) return {};
+  const Result<int64_t> records = CountRecords(context, topic);
+  if (records.ok() && *records == 0) return {};
+  return ConfirmLoss(context, "let " + topic + " keep only the last of " + ItsRecords(records) +
+                                  " for each key, permanently, and refuse records without a key?");
 }
 
 Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                            const ConfigChanges& changes) {
-  if (!MayAsk(context)) return {};
+  const auto is_changed = [&changes](const std::string& key) {
+    return changes.set.contains(key) || std::ranges::count(changes.reset, key) > 0;
+  };
+  const bool changes_policy = is_changed("cleanup.policy");
+  const bool may_delete =
+      changes_policy || is_changed("retention.ms") || is_changed("retention.bytes");
+  if (context.assume_yes || !may_delete) return {};
   TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({topic}, context.timeout_ms));
   if (view.topics.empty()) return {};
-  const bool changes_policy = changes.set.contains("cleanup.policy") ||
-                              std::ranges::count(changes.reset, "cleanup.policy") > 0;
   if (changes_policy && view.topics.front().configs_hidden) {
-    return Confirm(context, "the retention of " + topic + " is hidden from you, and may delete " +
-                                ItsRecords(context, topic) + " permanently; go on?");
+    return ConfirmLoss(context,
+                       "the retention of " + topic + " is hidden from you, and may delete " +
+                           ItsRecords(CountRecords(context, topic)) + " permanently; go on?");
   }
   if (StartsCompaction(view.topics.front(), changes)) TRY(ConfirmCompaction(context, topic));
   const std::optional<Retention> limits = TightenedLimits(view.topics.front(), changes);
@@ -189,30 +195,37 @@ Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                                           : (loss->is_upper_bound ? "up to " : "about ") +
                                                 Grouped(loss->records) + " of its " +
                                                 Counted(loss->of, "record");
-  return Confirm(context, "let " + topic + " keep only " + LimitsText(*limits) + ", and delete " +
-                              how_many + " permanently?");
+  return ConfirmLoss(context, "let " + topic + " keep only " + LimitsText(*limits) +
+                                  ", and delete " + how_many + " permanently?");
 }
 
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes) {
-  if (!MayAsk(context)) return {};
+  if (context.assume_yes) return {};
   auto listed = ClusterConfigCalls{context.client, CountTimeoutMs(context)}.List();
   const auto options = listed.ok() ? *std::move(listed) : std::vector<ClusterOption>();
   std::vector<std::string> losses = {TrashLoss(context, changes, options),
                                      OffsetsLoss(context, changes, options)};
   std::erase(losses, "");
   if (losses.empty()) return {};
-  return Confirm(context, "this " + Joined(losses, " and ") + " permanently; go on?");
+  return ConfirmLoss(context, "this " + Joined(losses, " and ") + " permanently; go on?");
 }
 
-std::string ItsRecords(const Context& context, const std::string& topic) {
-  const auto states = context.client.DescribePartitions({topic}, CountTimeoutMs(context));
-  if (!states.ok()) return "its records";
+Result<int64_t> CountRecords(const Context& context, const std::string& topic) {
+  TRY_ASSIGN(const auto states,
+             context.client.DescribePartitions({topic}, CountTimeoutMs(context)));
   int64_t records = 0;
-  for (const PartitionStateView& state : *states) {
-    if (!state.from_leader || state.compaction) return "its records";
-    records += state.high_watermark - state.log_start_offset;
+  for (const PartitionStateView& state : states) {
+    const int64_t offsets = state.high_watermark - state.log_start_offset;
+    if (!state.from_leader || (state.compaction && offsets > 0)) {
+      return Error{ErrorCode::kUnavailable, "the records of " + topic + " cannot be counted"};
+    }
+    records += offsets;
   }
-  return "its " + Counted(records, "record");
+  return records;
+}
+
+std::string ItsRecords(const Result<int64_t>& count) {
+  return count.ok() ? "its " + Counted(*count, "record") : "its records";
 }
 
 }  // namespace jangada::client

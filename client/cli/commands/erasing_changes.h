@@ -1,6 +1,6 @@
-// The questions before a change of settings that would delete data. They are asked only on a
-// terminal and without --yes; for a script nothing is even looked up. Where the loss cannot be
-// counted, the question says so: a cluster in trouble must still take the change.
+// The questions before a change of settings that would delete data. Without a terminal such a
+// change is refused, and with --yes nothing is even looked up. Where the loss cannot be counted,
+// the question says so: a cluster in trouble must still take the change.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace jangada::client {
 
-/// Before a topic is compacted for the first time. kFailedPrecondition: the answer was no.
+/// Before a topic is compacted for the first time. kFailedPrecondition: it was not confirmed.
 Status ConfirmCompaction(const Context& context, const std::string& topic);
 
 /// Compaction, or retention by age or size that deletes records at once. The same error.
@@ -19,7 +19,10 @@ Status ConfirmTopicChanges(const Context& context, const std::string& topic,
 /// Options that erase topics in the trash, or the offsets of groups. The same error.
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes);
 
-/// "its 600 records", or "its records" where some leader does not answer, or it is compacted.
-std::string ItsRecords(const Context& context, const std::string& topic);
+/// Fails where some leader does not answer, or the topic is compacted and not empty.
+Result<int64_t> CountRecords(const Context& context, const std::string& topic);
+
+/// "its 600 records", or "its records" where they could not be counted.
+std::string ItsRecords(const Result<int64_t>& count);
 
 }  // namespace jangada::client

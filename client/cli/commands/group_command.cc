@@ -321,6 +321,24 @@ std::string ResetTable(const std::vector<GroupOffset>& offsets, const PreviousOf
   return table.ToString(color);
 }
 
+/// Whether the group would pass records that it has not read. One that has committed nothing in
+/// the topic is only being placed.
+bool SkipsRecords(const Context& context, const std::string& group,
+                  const std::vector<GroupOffset>& offsets, const std::vector<OffsetPlace>& places) {
+  const auto committed = context.client.CommittedOffsets(group, context.timeout_ms);
+  const auto is_of_topic = [&offsets](const auto& entry) {
+    return entry.first.topic == offsets.front().where.topic;
+  };
+  if (committed.ok() && std::ranges::none_of(*committed, is_of_topic)) return false;
+  for (size_t i = 0; i < offsets.size(); ++i) {
+    const TopicPartition& where = offsets[i].where;
+    const int64_t read_to = committed.ok() && committed->contains(where) ? committed->at(where) : 0;
+    const int64_t skipped_to = std::min(offsets[i].offset, places[i].records_end);
+    if (skipped_to > std::max(read_to, places[i].start)) return true;
+  }
+  return false;
+}
+
 Status ResetOffsets(const Context& context, const ResetOptions& options) {
   TRY_ASSIGN(const StartPosition to, ParseStartPosition(options.to));
   TRY_ASSIGN(const std::vector<int32_t> partitions,
@@ -337,9 +355,11 @@ Status ResetOffsets(const Context& context, const ResetOptions& options) {
   const PreviousOffsets previous =
       options.dry_run ? FindPrevious(context, options.group) : std::nullopt;
   if (!options.dry_run) {
-    TRY(Confirm(context, "let " + options.group + " go on at " + options.to + " in " +
-                             Counted(static_cast<int64_t>(offsets.size()), "partition") + " of " +
-                             options.topic + "?"));
+    TRY(ConfirmLoss(context,
+                    "let " + options.group + " go on at " + options.to + " in " +
+                        Counted(static_cast<int64_t>(offsets.size()), "partition") + " of " +
+                        options.topic + "?",
+                    [&] { return SkipsRecords(context, options.group, offsets, places); }));
     TRY(context.client.CommitOffsets(options.group, offsets, context.timeout_ms));
   }
   if (context.output.json) {
@@ -362,7 +382,8 @@ Command ResetRow() {
       .about = "Reset a group's committed offsets in a topic",
       .more =
           "The group must have no members, and need not have existed. A time without a record at "
-          "or after it means the end. The end lies before the records of open transactions.",
+          "or after it means the end. The end lies before the records of open transactions. "
+          "Without a terminal, it needs --yes to skip records that the group has yet to read.",
       .arguments = {GroupArgument(&options->group), TopicArgument(&options->topic)},
       .options = {{.names = "--to",
                    .value = "WHERE",
@@ -391,8 +412,19 @@ Command ResetRow() {
 
 // ---- delete ----
 
+/// Without its offsets, Kafka's consumers begin at the end by default, and so skip such records.
+bool HasUnreadRecords(const Context& context, const std::string& group) {
+  const Result<GroupView> view = context.client.DescribeGroup(group, context.timeout_ms);
+  if (!view.ok()) return view.error().code != ErrorCode::kNotFound;
+  return std::ranges::any_of(view->partitions, [](const GroupPartitionView& partition) {
+    return partition.committed_offset >= 0 && partition.lag_records != 0;
+  });
+}
+
 Status DeleteGroup(const Context& context, const std::string& group) {
-  TRY(Confirm(context, "delete the consumer group " + group + " with all that it has committed?"));
+  TRY(ConfirmLoss(context,
+                  "delete the consumer group " + group + " with all that it has committed?",
+                  [&] { return HasUnreadRecords(context, group); }));
   TRY(context.client.DeleteGroup(group, context.timeout_ms));
   return Answer(context, json::DeletedGroup(group), "deleted group " + group);
 }
@@ -401,6 +433,7 @@ Command GroupDeleteRow() {
   const auto group = std::make_shared<std::string>();
   return {.name = "delete",
           .about = "Delete a group without members, with what it has committed",
+          .more = "Without a terminal, it needs --yes if the group has records left to read.",
           .arguments = {GroupArgument(group.get())},
           .examples = {{"Without confirmation", "jangada group delete payments --yes"}},
           .json = R"({"group": "string", "deleted": "boolean"})",

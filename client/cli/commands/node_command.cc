@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/admin/maintenance.h"
+#include "client/admin/trash.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/machine_command.h"
 #include "client/cli/context.h"
@@ -75,6 +76,22 @@ Status RemoveNode(const Context& context, int32_t node) {
   }
 }
 
+/// Whether `node` is down, and the nodes that are down may hold the majority of a deleted topic.
+bool MayPurgeTrash(const Context& context, int32_t node) {
+  const Result<TrashView> trash = TrashCalls{context.client, context.timeout_ms}.List();
+  if (trash.ok() && trash->topics.empty()) return false;
+  const Result<ClusterView> cluster = context.client.DescribeCluster(context.timeout_ms);
+  if (!cluster.ok()) return true;
+  // A node that has never started has no address, and no replicas.
+  const auto is_down = [](const NodeView& one) { return !one.live && !one.grpc_address.empty(); };
+  const auto removed = std::ranges::find(cluster->nodes, node, &NodeView::id);
+  if (removed == cluster->nodes.end() || !is_down(*removed)) return false;
+  const int64_t down = std::ranges::count_if(cluster->nodes, is_down);
+  return !trash.ok() || std::ranges::any_of(trash->topics, [down](const TrashView::Topic& topic) {
+    return 2 * down >= topic.replicas;
+  });
+}
+
 Command RemoveRow() {
   const auto node = std::make_shared<int32_t>(0);
   return {
@@ -84,17 +101,19 @@ Command RemoveRow() {
           "Its replicas move to other nodes that can take them, and the command waits until that "
           "is done, or --timeout is over (60s, unless given); the removal then continues. The node "
           "is refused from then on, unless its id is added again. Removing a node that is down "
-          "purges the deleted topics that have no majority without it. Asks first on a terminal; "
-          "--yes answers beforehand.",
+          "purges the deleted topics that have no majority without it. Asks first on a terminal. "
+          "Without one, it needs --yes where it may purge a topic.",
       .arguments = {NodeArgument(node.get())},
       .examples = {{"Remove node 3", "jangada node remove 3"}},
       .json = R"({"node": "integer", "state": "string"})",
       .also = {"rm", "delete", "drop", "decommission"},
       .run = [node](const Context& context) -> Status {
         const std::string name = "node " + std::to_string(*node);
-        TRY(Confirm(context, "take " + name +
-                                 " out of the cluster permanently (if it is down, deleted topics "
-                                 "that need it are purged)?"));
+        TRY(ConfirmLoss(context,
+                        "take " + name +
+                            " out of the cluster permanently (if it is down, deleted topics "
+                            "that need it are purged)?",
+                        [&] { return MayPurgeTrash(context, *node); }));
         TRY(RemoveNode(context, *node));
         return Answer(context, json::NodeChange(*node, "removed"), name + " is out of the cluster");
       }};

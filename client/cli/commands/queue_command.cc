@@ -301,9 +301,21 @@ Command QueueDescribeRow() {
 
 // ---- delete ----
 
+/// Dead records count, since they could still be redriven.
+bool HasRecordsLeft(const Context& context, const std::string& queue) {
+  const auto described = QueueCalls{context.client, context.timeout_ms}.Describe(queue);
+  if (!described.ok()) return described.error().code != ErrorCode::kNotFound;
+  return !described->silent_partitions().empty() ||
+         std::ranges::any_of(described->partitions(), [](const v1::QueueBacklog& one) {
+           return one.waiting() + one.in_flight() + one.delayed() + one.dead() > 0;
+         });
+}
+
 Status DeleteQueue(const Context& context, const std::string& queue) {
-  TRY(Confirm(context, "delete the queue " + Printable(queue) +
-                           " with its settings, and forget which records it has finished?"));
+  TRY(ConfirmLoss(context,
+                  "delete the queue " + Printable(queue) +
+                      " with its settings, and forget which records it has finished?",
+                  [&] { return HasRecordsLeft(context, queue); }));
   TRY((QueueCalls{context.client, context.timeout_ms}.Delete(queue)));
   return Answer(context, json::Document({{"queue", queue}, {"deleted", true}}),
                 "deleted queue " + Printable(queue));
@@ -313,6 +325,7 @@ Command QueueDeleteRow() {
   const auto queue = std::make_shared<std::string>();
   return {.name = "delete",
           .about = "Delete a queue without workers, with its settings; its topics stay",
+          .more = "Without a terminal, it needs --yes if the queue has unfinished or dead records.",
           .arguments = {QueueArgument(queue.get())},
           .examples = {{"Without confirmation", "jangada queue delete mailers --yes"}},
           .json = R"({"queue": "string", "deleted": "boolean"})",

@@ -131,8 +131,15 @@ Result<QueueOutcomes> ResolveDead(const Context& context, const DeadOrderOptions
   if (discards) {
     const std::string which =
         options.all ? "all dead records" : "the dead records at " + Joined(options.offsets, ",");
-    TRY(Confirm(context, "discard " + which + " of " + Printable(options.queue) + " in " +
-                             Joined(topics, ", ") + "? They cannot be redriven afterwards"));
+    const auto has_dead_records = [&before] {
+      return !before.silent_partitions().empty() ||
+             std::ranges::any_of(before.partitions(),
+                                 [](const auto& one) { return one.dead() > 0; });
+    };
+    TRY(ConfirmLoss(context,
+                    "discard " + which + " of " + Printable(options.queue) + " in " +
+                        Joined(topics, ", ") + "? They cannot be redriven afterwards",
+                    has_dead_records));
   }
   return OrderInTopics(request, options, topics,
                        [&calls](const auto& one) { return calls.Resolve(one); });

@@ -1,4 +1,5 @@
 // jangada queue reset.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -45,6 +46,19 @@ std::string ResetReport(const Context& context, const QueueResetOptions& options
       {{"queue", options.queue}, {"changed", !options.dry_run}, {"partitions", partitions}});
 }
 
+/// Whether unfinished or dead records may lie before a new start.
+bool PassesRecords(const v1::DescribeQueueResponse& before, const QueueOutcomes& outcomes) {
+  std::map<TopicPartition, int64_t> starts;
+  for (const v1::QueueOutcome& one : outcomes.done) {
+    starts[{one.topic(), one.partition()}] = one.start_offset();
+  }
+  return !before.silent_partitions().empty() ||
+         std::ranges::any_of(before.partitions(), [&starts](const v1::QueueBacklog& one) {
+           const auto start = starts.find({one.topic(), one.partition()});
+           return start != starts.end() && (start->second > one.start_offset() || one.dead() > 0);
+         });
+}
+
 Status ResetQueue(const Context& context, const QueueResetOptions& options) {
   const QueueCalls calls{context.client, context.timeout_ms};
   const auto reset = [&calls](const v1::ResetQueueRequest& one) { return calls.Reset(one); };
@@ -59,10 +73,12 @@ Status ResetQueue(const Context& context, const QueueResetOptions& options) {
   QueueOutcomes outcomes = OrderInTopics(request, options, topics, reset);
   if (!options.dry_run) {
     TRY(outcomes.failure);
-    TRY(Confirm(context, "let " + Printable(options.queue) + " begin again at " + options.to +
-                             " in " + Counted(std::ssize(outcomes.done), "partition") + " of " +
-                             Joined(topics, ", ") +
-                             "? Earlier records count as finished, and all later ones come again"));
+    TRY(ConfirmLoss(
+        context,
+        "let " + Printable(options.queue) + " begin again at " + options.to + " in " +
+            Counted(std::ssize(outcomes.done), "partition") + " of " + Joined(topics, ", ") +
+            "? Earlier records count as finished, and all later ones come again",
+        [&] { return !request.start().beginning() && PassesRecords(before, outcomes); }));
     request.set_validate_only(false);
     outcomes = OrderInTopics(request, options, topics, reset);
   }
@@ -82,7 +98,8 @@ Command QueueResetRow() {
       .more =
           "All records from there on are delivered again, and all before it are finished. "
           "PREVIOUS: the first offset that was not finished. A time without a record at or "
-          "after it means the end; an offset outside the log is moved into it.",
+          "after it means the end; an offset outside the log is moved into it. Without a terminal, "
+          "it needs --yes to skip unfinished or dead records.",
       .arguments = {QueueArgument(&options->queue), OrderTopicsArgument(&options->topics)},
       .options = {{.names = "--to",
                    .value = "WHERE",

@@ -180,7 +180,8 @@ Command AlterTopicRow() {
           "reduced; when it rises, keys may belong to other partitions than before. With "
           "--replicas the command returns when every partition has so many, spread over racks and "
           "nodes; the topic serves throughout. Times and sizes take units, such as 7d or 1GiB. On "
-          "a terminal it asks before it drops replicas, and before a setting deletes records. "
+          "a terminal it asks before it drops replicas. Before a setting deletes records it asks, "
+          "or needs --yes. "
           "Settings, replicas and partitions change in that order. If the cluster refuses a later "
           "step, as for a missing right, the earlier steps stay, and the error names them.",
       .arguments = {{.names = "TOPIC",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "client/cli/balance/moves.h"
@@ -265,30 +266,32 @@ Result<std::map<int32_t, int64_t>> FindCuts(const Context& context, const TrimOp
   return cuts;
 }
 
-/// "600 records", or "the records" where some leader does not answer.
-std::string RecordsBefore(const Context& context, const std::string& topic,
-                          const std::map<int32_t, int64_t>& cuts) {
+/// nullopt: some leader does not answer.
+std::optional<int64_t> RecordsBefore(const Context& context, const std::string& topic,
+                                     const std::map<int32_t, int64_t>& cuts) {
   std::vector<OffsetQuery> queries;
   for (const auto& [partition, cut] : cuts) {
     queries.push_back({.where = {topic, partition}, .at = OffsetQuery::At::kEarliest});
   }
   const auto starts = context.client.ListOffsets(queries, context.timeout_ms);
-  if (!starts.ok()) return "the records";
+  if (!starts.ok()) return std::nullopt;
   int64_t records = 0;
   auto start = starts->begin();
   for (const auto& [partition, cut] : cuts) records += std::max<int64_t>(cut - start++->offset, 0);
-  return Counted(records, "record");
+  return records;
 }
 
 Status TrimTopic(const Context& context, const TrimOptions& options) {
   TRY_ASSIGN(const std::vector<int32_t> partitions,
              PartitionsOf(context, options.name, options.partitions));
   TRY_ASSIGN(const auto cuts, FindCuts(context, options, partitions));
-  if (MayAsk(context)) {
-    TRY(Confirm(context, "delete " + RecordsBefore(context, options.name, cuts) + " of " +
-                             options.name + " before " + options.before + " (" +
-                             Counted(static_cast<int64_t>(cuts.size()), "partition") +
-                             ") permanently?"));
+  if (!context.assume_yes) {
+    const std::optional<int64_t> records = RecordsBefore(context, options.name, cuts);
+    TRY(ConfirmLoss(context,
+                    "delete " + (records ? Counted(*records, "record") : "the records") + " of " +
+                        options.name + " before " + options.before + " (" +
+                        Counted(static_cast<int64_t>(cuts.size()), "partition") + ") permanently?",
+                    [&records] { return records != 0; }));
   }
   std::map<int32_t, int64_t> starts;
   for (const auto& [partition, cut] : cuts) {
@@ -316,7 +319,7 @@ Command TrimRow() {
       .about = "Delete a topic's oldest records (Kafka's DeleteRecords)",
       .more =
           "They are gone for readers at once, and from the disks later. Prints where the "
-          "partitions begin now. Asks first on a terminal; --yes answers beforehand.",
+          "partitions begin now. Asks first, or needs --yes.",
       .arguments = {TopicArgument(&options->name)},
       .options = {{.names = "--before",
                    .value = "PLACE",

@@ -127,8 +127,8 @@ Status Abort(const Context& context, const std::string& id) {
                  "no transaction of '" + id + "' is ongoing, for its state is " +
                      NameOf(view.state) + "; `jangada transaction list` shows the open ones"};
   }
-  TRY(Confirm(context, "abort the transaction of " + Printable(id) + ", open for " +
-                           OpenText(view) + " in " + PartitionsText(view) + "?"));
+  TRY(ConfirmLoss(context, "abort the transaction of " + Printable(id) + ", open for " +
+                               OpenText(view) + " in " + PartitionsText(view) + "?"));
   TRY(context.client.AbortTransaction(id, view.start_ms, context.timeout_ms));
   return Answer(context, json::AbortedTransaction(id),
                 "aborted the transaction of " + Printable(id));
@@ -141,7 +141,7 @@ Command AbortRow() {
           .more =
               "Readers go on at once, in place of waiting for its time-out. Its producer gets an "
               "error, and may do the work again. A transaction that is decided cannot be aborted. "
-              "Asks first on a terminal; --yes answers beforehand.",
+              "Asks first, or needs --yes.",
           .arguments = {IdArgument(id.get())},
           .examples = {{"Without confirmation", "jangada transaction abort settlement-1 --yes"}},
           .json = R"({"transactional_id": "string", "aborted": "boolean"})",

@@ -29,12 +29,18 @@ Option DeletedTopicArgument(std::string* name) {
 
 /// The question says whether the deletion can be undone, which only the cluster knows.
 Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
-  if (!MayAsk(context)) return {};
+  if (context.assume_yes) return {};
   const Result<TrashView> trash = options.purge ? TrashView() : TrashCallsOf(context).List();
   if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
-  const std::string question =
-      "delete topic " + options.name + " with " + ItsRecords(context, options.name);
-  if (!trash.ok() || trash->retention_ms == 0) return Confirm(context, question + " permanently?");
+  const bool is_permanent = !trash.ok() || trash->retention_ms == 0;
+  if (!is_permanent && !MayAsk(context)) return {};
+  const Result<int64_t> records = CountRecords(context, options.name);
+  if (!records.ok() && records.error().code == ErrorCode::kUnknownTopic) return records.error();
+  const std::string question = "delete topic " + options.name + " with " + ItsRecords(records);
+  if (is_permanent) {
+    return ConfirmLoss(context, question + " permanently?",
+                       [&records] { return !records.ok() || *records > 0; });
+  }
   return Confirm(context, question + " (`jangada topic undelete` works for " +
                               DurationText(trash->retention_ms) + ", while the disks have space)?");
 }
@@ -89,8 +95,8 @@ Status UndeleteTopic(const Context& context, const TrashOptions& options) {
 
 Status PurgeTopic(const Context& context, const TrashOptions& options) {
   const std::string which = options.id.empty() ? "every" : "that";
-  TRY(Confirm(context,
-              "erase " + which + " deleted topic called " + options.name + " permanently?"));
+  TRY(ConfirmLoss(context,
+                  "erase " + which + " deleted topic called " + options.name + " permanently?"));
   TRY(TrashCallsOf(context).Purge(options.name, Trimmed(options.id)));
   return Answer(context, json::DeletedTopic(options.name),
                 "purged " + options.name + " from the trash");
@@ -113,8 +119,8 @@ Command DeleteTopicRow() {
           "The topic is gone for clients at once, and its name is free. Its records stay in the "
           "trash for a day (trash.retention_ms) while the disks have space; until then `jangada "
           "topic undelete` brings it back. A cluster that is upgraded from the first release has "
-          "no trash until its upgrade is finalized. Asks first on a terminal; --yes answers "
-          "beforehand.",
+          "no trash until its upgrade is finalized. Asks first on a terminal. Without one, "
+          "it needs --yes to delete records permanently.",
       .arguments = {TopicArgument(&options->name)},
       .options = {{.names = "--purge",
                    .target = &options->purge,
@@ -168,8 +174,8 @@ Command PurgeTopicRow() {
   return {.name = "purge",
           .about = "Erase a deleted topic from the trash permanently",
           .more =
-              "Never touches a live topic; `jangada topic trim` empties one. Asks first on a "
-              "terminal; --yes answers beforehand.",
+              "Never touches a live topic; `jangada topic trim` empties one. Asks first, or "
+              "needs --yes.",
           .arguments = {DeletedTopicArgument(&options->name)},
           .options = {{.names = "--id",
                        .value = "ID",

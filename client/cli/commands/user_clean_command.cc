@@ -79,8 +79,10 @@ Status CleanUser(const Context& context, const CleanArguments& given) {
   const std::string of_user = " of " + Printable(principal);
   TRY_ASSIGN(MaintenanceCalls::Unused unused, RemoveEverywhere(context, principal, true));
   if (!given.dry_run && unused.groups + unused.transactional_ids > 0) {
-    TRY(Confirm(context, "Remove " + GroupsAndIds(unused.groups, unused.transactional_ids) +
-                             of_user + ", with the groups' offsets?"));
+    TRY(ConfirmLoss(context,
+                    "Remove " + GroupsAndIds(unused.groups, unused.transactional_ids) + of_user +
+                        ", with the groups' offsets?",
+                    [&unused] { return unused.groups > 0; }));
     TRY_ASSIGN(unused, RemoveEverywhere(context, principal, false));
   }
   std::string text = (given.dry_run ? "would remove " : "removed ") +

@@ -27,9 +27,11 @@ Result<CutOver> PromoteWithoutSource(const Context& context, const MirrorOptions
     done.notes.insert(done.notes.end(), losses.begin(), losses.end());
     done.listed_notes += AsList(losses);
   }
-  if (MayAsk(context)) std::cerr << done.listed_notes;
-  TRY(Confirm(context, "Promote " + Counted(mirrors.topics_size(), "topic") +
-                           " without what the source may still have?"));
+  // With -o json, a refusal is the only line on stderr.
+  if (MayAsk(context) || (!context.assume_yes && !context.output.json))
+    std::cerr << done.listed_notes;
+  TRY(ConfirmLoss(context, "Promote " + Counted(mirrors.topics_size(), "topic") +
+                               " without what the source may still have?"));
   for (const mirror::MirroredTopic& topic : mirrors.topics()) {
     if (topic.is_mirror()) TRY(setup.target.Promote(topic.name()));
     done.topics.push_back(topic.name());
@@ -107,7 +109,7 @@ Command MirrorPromoteRow() {
                        .help = "Check nothing. It says how old the copies and the groups' offsets "
                                "are, and what retention will delete. A transaction may "
                                "then be torn between partitions. "
-                               "It also takes a demotion back"}},
+                               "It also takes a demotion back. Asks first, or needs --yes"}},
           .examples = {{"A planned cut-over",
                         "jangada mirror promote --source kafka.properties --topics '.*'"},
                        {"After a disaster", "jangada mirror promote --source-lost --topics '.*'"}},

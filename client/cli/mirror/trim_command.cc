@@ -27,7 +27,8 @@ Status TrimKeptRecords(const Context& context, const MirrorOptions& options) {
   }
   const std::string what = "the kept records of " + Counted(std::ssize(lines), "partition");
   if (MayAsk(context)) std::cerr << AsList(lines);
-  if (!lines.empty()) TRY(Confirm(context, "Delete " + what + "? The source does not have them."));
+  if (!lines.empty())
+    TRY(ConfirmLoss(context, "Delete " + what + "? The source does not have them."));
   for (const auto& [where, end] : kept_ends)
     TRY(context.client.DeleteRecords(where, end, context.timeout_ms));
   return Answer(
@@ -42,7 +43,9 @@ Command MirrorTrimRow() {
   return {
       .name = "trim",
       .about = "Delete the records that mirrors keep because their source may have lost them",
-      .more = "`jangada mirror status` names these partitions. No other record is deleted.",
+      .more =
+          "`jangada mirror status` names these partitions. No other record is deleted. Asks first, "
+          "or needs --yes.",
       .options = {TopicsOption(options.get()), ExcludeOption(options.get())},
       .examples = {{"The source was emptied on purpose", "jangada mirror trim --topics events"}},
       .json =
