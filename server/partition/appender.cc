@@ -34,6 +34,7 @@ Error RefusalOfRecords(const BatchValidator::Checked& checked, const TopicConfig
                        const ProduceRequest& request) {
   const storage::StampCheck& stamps = checked.stamps;
   if (stamps.refused == 0 && checked.due_dates) {
+    if (request.due_too_late != nullptr) *request.due_too_late = checked.due_dates->places();
     return checked.due_dates->Refusal();
   }
   if (!stamps.keyless.empty()) {

@@ -44,6 +44,8 @@ struct ProduceRequest {
   uint64_t caller = 0;
   /// If it is given, the batch is appended only at this offset. Not with a transaction.
   std::optional<int64_t> expected_offset = {};
+  /// As `mistimed`, for the jobs that are due later than the topic keeps them.
+  std::shared_ptr<std::vector<int32_t>> due_too_late = {};
 };
 
 struct ProduceResult {

@@ -119,8 +119,9 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     SequenceGaps::Batch batch;
     bool transactional = false;
     ProduceOrder::Place place;
-    std::vector<int32_t> mistimed;  // the records that are refused for their timestamps
-    std::vector<int32_t> keyless;   // those that a compacted topic refuses
+    std::vector<int32_t> mistimed;      // the records that are refused for their timestamps
+    std::vector<int32_t> keyless;       // those that a compacted topic refuses
+    std::vector<int32_t> due_too_late;  // the jobs that retention would delete before they are due
   };
 
   void ProduceOne(Part& part) {
@@ -153,7 +154,8 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
          .mistimed = std::shared_ptr<std::vector<int32_t>>(self, &part.mistimed),
          .transaction = TransactionOf(part),
          .keyless = std::shared_ptr<std::vector<int32_t>>(self, &part.keyless),
-         .caller = caller_},
+         .caller = caller_,
+         .due_too_late = std::shared_ptr<std::vector<int32_t>>(self, &part.due_too_late)},
         [self, &part](const Result<ProduceResult>& result) { self->OnProduced(part, result); });
   }
 
@@ -188,7 +190,15 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     if (code == Code::kUnknownProducerId)
       return RefuseUnknownProducer(part, result.error().message);
     if (!part.mistimed.empty()) return RefuseMistimed(part, result.error().message);
-    if (!part.keyless.empty()) return RefuseKeyless(part, result.error().message);
+    if (!part.keyless.empty()) {
+      return RefuseInvalid(part, part.keyless, "it has no key, which a compacted topic needs",
+                           result.error().message);
+    }
+    if (!part.due_too_late.empty()) {
+      return RefuseInvalid(part, part.due_too_late,
+                           "its jangada-deliver-at is too late for the topic's retention.ms",
+                           result.error().message);
+    }
     if (code == Code::kOutOfOrderSequence || code == Code::kInvalidProducerEpoch ||
         code == Code::kInvalidRecord) {
       return RefuseWithLogStart(part, {code, result.error().message});
@@ -226,10 +236,10 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     RefuseWithLogStart(part, {Code::kInvalidTimestamp, std::move(message)});
   }
 
-  void RefuseKeyless(Part& part, std::string message) {
-    for (const int32_t place : part.keyless) {
-      part.answer->record_errors.push_back(
-          {.batch_index = place, .message = "it has no key, which a compacted topic needs"});
+  void RefuseInvalid(Part& part, const std::vector<int32_t>& places, const char* fault,
+                     std::string message) {
+    for (const int32_t place : places) {
+      part.answer->record_errors.push_back({.batch_index = place, .message = fault});
     }
     RefuseWithLogStart(part, {Code::kInvalidRecord, std::move(message)});
   }
