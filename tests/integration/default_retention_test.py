@@ -80,6 +80,9 @@ class DefaultRetentionTest(ClusterCase):
         cluster.run("config", "set", "topics.default_retention_ms=7")
         self.assertIn("the last 7ms, and delete about 1 of its 1 record", answer_no(cluster.admin))
         self.assertIn("cannot read topics.default_retention_ms", answer_no(owner))
+        for who in (cluster.admin, owner):  # without a terminal
+            self.assertIn("--yes", Cli(cluster.address(1)).run(*who.options(), "topic", "alter", "events", "--reset",
+                                                               "retention.ms").err)
         cluster.run("config", "set", "topics.default_retention_ms=-1")
         self.assertIn("back to its default", answer_no(cluster.admin))
 

@@ -203,17 +203,17 @@ Status ConfirmTopicChanges(const Context& context, const std::string& topic,
 Result<ConfigChanges> ResolveRetentionReset(const Context& context, const std::string& topic,
                                             ConfigChanges changes) {
   const std::string key = "retention.ms";
-  if (!MayAsk(context) || std::ranges::count(changes.reset, key) == 0 ||
+  if (context.assume_yes || std::ranges::count(changes.reset, key) == 0 ||
       changes.set.contains(key) || IsInternalTopic(topic)) {
     return changes;
   }
   const Result<ConfigView> config = context.client.DescribeConfig(0, CountTimeoutMs(context));
   if (!config.ok()) {
-    const std::string records = ItsRecords(context, topic);
-    if (records == "its 0 records") return changes;
-    TRY(Confirm(context, "cannot read topics.default_retention_ms, which " + topic +
-                             " gets if it is set, and which may delete " + records +
-                             " permanently; go on?"));
+    const Result<int64_t> records = CountRecords(context, topic);
+    if (records.ok() && *records == 0) return changes;
+    TRY(ConfirmLoss(context, "cannot read topics.default_retention_ms, which " + topic +
+                                 " gets if it is set, and which may delete " + ItsRecords(records) +
+                                 " permanently; go on?"));
     return changes;
   }
   for (const ConfigView::Option& option : config->options) {
