@@ -305,6 +305,6 @@ class RecoverGroupsTest(unittest.TestCase):
 
     def test_a_group_that_cannot_be_moved_back_is_named_also_beside_json(self):
         ran = Cli(self.cluster.addresses()).run("recover", "--apply", self.plan, "--yes", "-o", "json", "--timeout", "15s")
-        self.assertEqual(ran.code, 0, ran)
+        self.assertEqual(ran.code, 5, ran)
         self.assertIn("groups", json.loads(ran.out))
         self.assertRegex(ran.err, "warning: .* could not be moved back .*group ahead has members")

@@ -315,7 +315,11 @@ Status Apply(const Context& context, const RecoverOptions& options) {
   }
   TRY(outcome);
   TRY(said);
-  return Answer(context, PlanText(plan), LastWord(plan));
+  TRY(Answer(context, PlanText(plan), LastWord(plan)));
+  if (!recoverer.leaves_clients_at_risk()) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               "the partitions are recovered, but clients may skip or lose records until you do "
+               "what the warning says"};
 }
 
 constexpr const char* kRecoverShape = R"({

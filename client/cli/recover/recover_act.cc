@@ -180,7 +180,8 @@ Status Recoverer::ContinuePartitions(Content content) {
   return {};
 }
 
-/// A coordinator that cannot be asked must not keep the partitions down, so that is only reported.
+/// A coordinator that cannot be asked must not keep the partitions down, so the recovery goes on,
+/// and fails at its end.
 Status Recoverer::AbortTransactionsAtRisk() {
   v1::AbortTransactionsRequest request;
   std::set<uint64_t> done;
@@ -197,6 +198,7 @@ Status Recoverer::AbortTransactionsAtRisk() {
   });
   if (!waited.ok() && !MayPass(waited)) return waited;  // interrupted
   if (!asked.ok()) {
+    leaves_clients_at_risk_ = true;
     Warn("open transactions may have lost records, and could not be aborted (" +
          asked.error().message + "): restart the transactional producers");
   }
@@ -232,7 +234,7 @@ Status Recoverer::AbortAtCoordinators(v1::AbortTransactionsRequest request,
 
 /// Consumers that were stopped while their coordinator was down could not leave, so this waits
 /// until their sessions end. A group that cannot be moved must not keep the partitions down for
-/// longer, so that is only reported.
+/// longer, so the recovery goes on, and fails at its end.
 Status Recoverer::RewindGroupsAtRisk() {
   if (std::ranges::none_of(plan_.groups(), MayLoseReadRecords)) return {};
   Status asked;
@@ -247,6 +249,7 @@ Status Recoverer::RewindGroupsAtRisk() {
   });
   if (!waited.ok() && !MayPass(waited)) return waited;  // interrupted
   if (!asked.ok()) {
+    leaves_clients_at_risk_ = true;
     Warn("groups may have read lost records, and could not be moved back (" +
          asked.error().message +
          "): stop their members, and use `jangada group reset-offsets` on each offset that lies "

@@ -31,6 +31,8 @@ class Recoverer {
   Status Run();
   /// What Run could not do without keeping the partitions down. The operator must do it.
   const std::vector<std::string>& warnings() const { return warnings_; }
+  /// One of the warnings is about clients that would skip or lose records.
+  bool leaves_clients_at_risk() const { return leaves_clients_at_risk_; }
 
  private:
   using Surveys = std::vector<v1::SurveyResponse>;
@@ -76,6 +78,7 @@ class Recoverer {
   std::string controller_;  // the address of its leader; empty: not known
   Surveys seen_;            // by the last look
   std::vector<std::string> warnings_;
+  bool leaves_clients_at_risk_ = false;
 };
 
 }  // namespace jangada::client
