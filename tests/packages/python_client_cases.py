@@ -51,6 +51,7 @@ class ClientTest(ClusterCase):
         self.assertEqual([position.partition for position in ours], [theirs[key] for key in keys])
 
     def test_reading_starts_where_it_is_told(self) -> None:
+        self.cluster.run("topic", "alter", self.topic, "--set", "retention.ms=-1")  # the records are of 1970
         self.client.produce_many(self.topic, [Message(str(n), timestamp_ms=n * 1000, partition=0) for n in range(3)])
         self.assertEqual(self.values(start=datetime.datetime.fromtimestamp(1, datetime.UTC)), [b"1", b"2"])
         self.assertEqual(self.values(start="end") + self.values(partitions=[1, 2]), [])

@@ -241,7 +241,7 @@ class Reading:
                 piece = _decode(response, size)
                 position = self._positions[piece.where]
                 has_moved = response.next_offset != (response.log_start_offset if position is None else position)
-                if not (has_moved or response.end_reached):
+                if not (piece.records or has_moved or response.end_reached):
                     continue  # a group would commit the beginning of each empty partition
                 yield piece
                 # To the back, so that the next stream of a slow reader begins with the other partitions.
