@@ -49,6 +49,9 @@ class ConsumedRecords : public ::testing::Test, public Judge {
   }
 
   void CommitRecord() {
+    Call<NodeId>([](auto& node, auto reply) {
+      node.broker().transactions().FindCoordinator("writer", std::move(reply));
+    });
     const server::InitTransactions init{.transactional_id = "writer", .timeout_ms = 60'000};
     const auto producer = Call<server::ProducerIdentity>(
         [&](auto& node, auto reply) { node.broker().transactions().Init(init, std::move(reply)); });
