@@ -234,11 +234,11 @@ Status CheckClusterMayRestore(const ClusterMetadata& metadata) {
 /// Completes `change` with what the restore point says, if that is still what the plan counted on.
 Status AddPoint(const RestorePoint& point, const v1::ApplyRestoreRequest& request,
                 uint32_t feature_level, BackupChange* change) {
+  const bool has_stamps =
+      point.image.feature_level >= kStampsFeatureLevel || point.transactions.are_used();
+  if (has_stamps) TRY(CheckLevelOfEmptyCluster(kStampsFeatureLevel, feature_level));
   // Every node decodes the image, so all must know its level.
   TRY(CheckLevelOfEmptyCluster(point.image.feature_level, feature_level));
-  if (point.transactions.are_used()) {
-    TRY(CheckLevelOfEmptyCluster(kStampsFeatureLevel, feature_level));
-  }
   // A sweep has taken a part of it.
   if (point.complete_ms < request.plan().complete_ms() ||
       (request.plan().goes_back() && !point.reaches_floor)) {
