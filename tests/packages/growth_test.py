@@ -1,11 +1,14 @@
 """The commands of install.md make three nodes of one, and those of incidents.md and backup.md replace lost disks."""
 
 import json
+import os
 import re
 import shutil
+import unittest
 
+from tests.fixture.releases import RELEASED, SKIP_REASON
 from tests.packages.join_test import Machine, MachinesCase
-from tests.packages.support import ROOT, run, wait_until
+from tests.packages.support import BIN, HERE, ROOT, run, wait_until
 
 HOST = "127.0.0.2"
 WAITS = "cluster.founded says that this node has a cluster"
@@ -29,13 +32,18 @@ def await_log(machine: Machine, text):
     wait_until(lambda: text in machine.config.with_name("log").read_text(), 90, f"the node to say {text!r}")
 
 
+def await_status(machine: Machine, text):
+    wait_until(lambda: text in shell(machine, "jangada status || true"), 90, f"status to say {text!r}", 0.2)
+
+
 def lose_disk(machine: Machine):
     machine.systemctl("stop")
     shutil.rmtree(machine.data)
 
 
 def factors(machine: Machine):
-    return {topic["name"]: topic["replicas"] for topic in json.loads(machine.jangada("topic", "list", "-o", "json"))["topics"]}
+    topics = json.loads(machine.jangada("topic", "list", "-o", "json"))["topics"]
+    return {topic["topic"]: topic["replicas"] for topic in topics}
 
 
 class GrowthTest(MachinesCase):
@@ -85,11 +93,41 @@ class GrowthTest(MachinesCase):
         first.jangada("topic", "create", "of-two")
         self.assertRegex(first.jangada("status"), "(?m)^healthy: 2 of 2 nodes up")
         self.assertEqual(factors(first), {"greetings": 1, "of-two": 2, "scratch": 1})
-        third.node("join", first.address)
+        third.node("join", first.address, "--allow-anonymous")
         first.jangada("wait", "--caught-up")
         self.assertEqual(factors(first), {"greetings": 3, "of-two": 3, "scratch": 1})
-        wait_until(lambda: "topic alter scratch --replicas 3" in run("bash", "-c", "jangada status || true", env=first.environment),
-                   90, "status to name the topic")
+        await_status(first, "topic alter scratch --replicas 3")
+
+    @unittest.skipUnless(RELEASED, SKIP_REASON)
+    def test_a_cluster_that_grew_with_the_last_release_is_protected_by_the_steps_of_its_upgrade(self):
+        machines = first, *others = self.machines(3, started=0)
+
+        def change_to(programs):
+            for machine in machines:
+                machine.environment["PATH"] = f"{HERE / 'stand_ins'}:{programs}:{os.defpath}"
+                if machine.data.exists():
+                    machine.systemctl("stop")
+                    machine.systemctl("enable")
+                    machine.jangada("wait", "--caught-up")
+        change_to(RELEASED)
+        first.systemctl("enable")
+        first.jangada("produce", "old", "--create", "--value", "read")
+        first.jangada("consume", "old", "--group", "readers")
+        self.grow(first, *others)
+        change_to(BIN)
+        await_status(first, "cluster.founded")
+        first.node("listen", HOST)
+        self.assertNotIn("cluster.founded", shell(first, "jangada status || true"))
+
+        first.config.write_text(first.config.read_text().replace("  founded: true\n", ""))
+        change_to(RELEASED)
+        change_to(BIN)
+        self.assertEqual(factors(first), {"old": 1, "__consumer_offsets": 1})
+        wait_until(lambda: shell(first, "jangada cluster finalize-upgrade || true"), 90, "the upgrade to be finalized")
+        first.jangada("wait", "--caught-up")
+        self.assertEqual(factors(first), {"old": 1, "__consumer_offsets": 3})
+        await_status(first, "topic alter old --replicas 3")
+        self.assertEqual(first.jangada("consume", "old", "--group", "readers"), "")
 
     def test_after_the_loss_of_all_disks_the_first_node_founds_one_cluster_when_it_is_told_to(self):
         first, second = self.install(2)
