@@ -126,12 +126,15 @@ class ProduceJsonTest(ClusterCase):
         self.do("topic", "create", "stamps", "--set", "message.timestamp.type=LogAppendTime")
         self.refused(0, "has replaced the records' timestamps", "produce", "stamps", "--json", data=old)
 
-    def test_a_user_who_cannot_see_the_retention_is_told_so(self) -> None:
+    def test_a_user_who_cannot_see_the_retention_must_confirm_old_lines(self) -> None:
         with ClosedCluster(nodes=1) as cluster:
             alice = cluster.user("alice")
             cluster.run("topic", "create", "hers")
             cluster.allow(alice, "--producer", "--topic", "hers")
             words = ("produce", "hers", "--json", "--value", json.dumps(aged("old", 8)))
-            self.assertIn("needs the right describe-configs", cluster.run_as(alice, *words).stderr)
+            refused = cluster.run_as(alice, *words)
+            self.assertEqual((refused.returncode, cluster.run("consume", "hers")), (5, ""))
+            self.assertIn("needs the right describe-configs", refused.stderr)
+            self.assertEqual(cluster.run_as(alice, *words, "--yes").returncode, 0)
             cluster.allow(alice, "--operation", "describe-configs", "--topic", "hers")
             self.assertEqual(cluster.run_as(alice, *words).returncode, 5)

@@ -373,7 +373,7 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   TRY_ASSIGN(const TopicView topic, FindTopic(context, options));
   const StopSignal stop;
   Outcome outcome(stop, options, context.output);
-  RecordSource records(options, topic, HeadersOf(header_map), input.fd(), stop);
+  RecordSource records(options, topic, HeadersOf(header_map), input.fd(), stop, context.assume_yes);
   if (options.at_offset >= 0) {
     return ProduceAtOffset(context, options, topic, {records, input.fd(), stop});
   }

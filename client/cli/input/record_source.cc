@@ -61,12 +61,14 @@ size_t MaxBatchBytes(const TopicView& topic) {
 }
 
 RecordSource::RecordSource(const ProduceOptions& options, const TopicView& topic,
-                           std::vector<RecordHeader> headers, int fd, const StopSignal& stop)
+                           std::vector<RecordHeader> headers, int fd, const StopSignal& stop,
+                           bool assume_yes)
     : options_(options),
       topic_(topic),
       headers_(std::move(headers)),
       max_batch_bytes_(MaxBatchBytes(topic)),
       retention_ms_(RetentionOfTimestampsMs(topic)),
+      assume_yes_(assume_yes),
       lines_(fd, stop, options.raw ? LineSource::Form::kRaw : LineSource::Form::kText) {}
 
 Result<std::optional<std::string>> RecordSource::NextLine() {
@@ -116,6 +118,19 @@ Error RecordSource::Expired(const Record& record) const {
               " --set retention.ms=-1`, or leave such lines out with --skip-expired"};
 }
 
+/// All that is known then is the default retention.
+Status RecordSource::CheckAgainstHiddenRetention(const Record& record) const {
+  if (!topic_.configs_hidden || assume_yes_ || record.timestamp_ms <= 0 ||
+      !IsOlderThan(record.timestamp_ms, RetentionOf({}).ms)) {
+    return {};
+  }
+  return Error{ErrorCode::kFailedPrecondition,
+               "the record is from " + TimeText(record.timestamp_ms) + ", and topic '" +
+                   options_.topic +
+                   "' may delete it at once; to check its retention, this command needs the right "
+                   "describe-configs on it, or give --yes if you know that it reaches back so far"};
+}
+
 Error RecordSource::AtThisLine(const Error& error) const {
   return {error.code, "line " + std::to_string(line_number_) + ": " + error.message};
 }
@@ -142,8 +157,8 @@ Result<PlacedRecord> RecordSource::FromJson(const std::string& line) {
         "topic '" + options_.topic + "' has no partition " + std::to_string(*placed.partition) +
             "; give it as many as the source has, or place records by key with --repartition"};
   }
-  const int64_t time_ms = placed.record.timestamp_ms;
-  if (time_ms > 0) oldest_ms_ = std::min(oldest_ms_.value_or(time_ms), time_ms);
+  has_timestamps_ |= placed.record.timestamp_ms > 0;
+  TRY(CheckAgainstHiddenRetention(placed.record));
   return placed;
 }
 
@@ -162,20 +177,11 @@ void RecordSource::PrintWarnings() const {
     warn("skipped " + Counted(skipped_, "record") + " older than the " +
          DurationText(retention_ms_) + " that topic '" + options_.topic + "' keeps");
   }
-  if (const std::string warning = TimestampWarning(); !warning.empty()) warn(warning);
-}
-
-std::string RecordSource::TimestampWarning() const {
-  if (!oldest_ms_) return "";
-  if (ReplacesTimestamps(topic_)) {
-    return "topic '" + options_.topic +
-           "' has replaced the records' timestamps; only a topic with "
-           "message.timestamp.type=CreateTime keeps them";
+  if (has_timestamps_ && ReplacesTimestamps(topic_)) {
+    warn("topic '" + options_.topic +
+         "' has replaced the records' timestamps; only a topic with "
+         "message.timestamp.type=CreateTime keeps them");
   }
-  if (!topic_.configs_hidden || !IsOlderThan(*oldest_ms_, RetentionOf({}).ms)) return "";
-  return "the records go back to " + TimeText(*oldest_ms_) + ", and topic '" + options_.topic +
-         "' may delete them at once; to check its retention, this command needs the right "
-         "describe-configs on it";
 }
 
 }  // namespace jangada::client

@@ -18,9 +18,10 @@ size_t MaxBatchBytes(const TopicView& topic);
 
 class RecordSource {
  public:
-  /// `options`, `topic` and `stop` outlive it. `headers` are added to every record.
+  /// `options`, `topic` and `stop` outlive it. `headers` are added to every record. `assume_yes`:
+  /// old records are sent even if the topic's retention is hidden from the caller.
   RecordSource(const ProduceOptions& options, const TopicView& topic,
-               std::vector<RecordHeader> headers, int fd, const StopSignal& stop);
+               std::vector<RecordHeader> headers, int fd, const StopSignal& stop, bool assume_yes);
 
   /// nullopt at the end, or when a stop was asked for. The error of a line that is wrong, or too
   /// large or too old for the topic, names it.
@@ -34,10 +35,9 @@ class RecordSource {
   void PrintWarnings() const;
 
  private:
-  /// What the topic's settings do to the timestamps that were read; empty: nothing.
-  std::string TimestampWarning() const;
   bool IsExpired(const Record& record) const;
   Error Expired(const Record& record) const;
+  Status CheckAgainstHiddenRetention(const Record& record) const;
   Result<std::optional<std::string>> NextLine();
   Result<std::optional<std::string>> NextLineOfFile();
   Result<PlacedRecord> FromLine(std::string line);
@@ -49,6 +49,7 @@ class RecordSource {
   const std::vector<RecordHeader> headers_;
   const size_t max_batch_bytes_;
   const int64_t retention_ms_;  // of the records' own timestamps; -1: no limit is known
+  const bool assume_yes_;
   LineSource lines_;
   std::optional<Result<std::optional<std::string>>>
       line_ahead_;  // read to see if another is the last
@@ -56,7 +57,7 @@ class RecordSource {
   int64_t skipped_ = 0;
   int64_t keyless_lines_ = 0;  // that should have held a key
   int64_t first_keyless_line_ = 0;
-  std::optional<int64_t> oldest_ms_;  // of the timestamps that were read
+  bool has_timestamps_ = false;
 };
 
 }  // namespace jangada::client
