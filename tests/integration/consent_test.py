@@ -1,6 +1,7 @@
 """Without a terminal, a command that would lose records needs --yes, and any other goes on without it."""
 
 import json
+import time
 from typing import Any
 
 from tests.integration.cluster_case import ClusterCase, new_cluster
@@ -42,6 +43,15 @@ class ConsentTest(ClusterCase):
         self.do("topic", "alter", "empty", "--set", "retention.ms=30", "--set", "cleanup.policy=compact,delete")
         self.do("topic", "delete", "empty", "--purge")
         self.refused(3, "there is no topic", "topic", "delete", "empty", "--purge")
+
+    def test_the_retention_is_not_shortened_under_a_delayed_job(self) -> None:
+        self.do("topic", "create", "reminders")
+        self.do("queue", "create", "reminding", "reminders")
+        due_ms = round((time.time() + 3 * 86_400) * 1000)
+        self.do("produce", "reminders", "--value", "later", "--header", f"jangada-deliver-at={due_ms}")
+        self.assertEqual(self.do("consume", "reminders", "--queue", "reminding"), "")
+        self.refused(5, "1 delayed job", "topic", "alter", "reminders", "--set", "retention.ms=1d")
+        self.do("topic", "alter", "reminders", "--set", "retention.ms=30d")
 
     def test_a_topic_goes_into_the_trash_but_not_out_of_it(self) -> None:
         self.topic("trashed")

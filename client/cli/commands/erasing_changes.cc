@@ -7,6 +7,7 @@
 
 #include "client/admin/cluster_config.h"
 #include "client/admin/maintenance.h"
+#include "client/admin/queues.h"
 #include "client/admin/trash.h"
 #include "client/cli/input/internal_topics.h"
 #include "client/cli/input/retention.h"
@@ -85,6 +86,27 @@ Result<Loss> CountLoss(const Context& context, const TopicsView& view, const Ret
     loss.of += records;
   }
   return loss;
+}
+
+/// A delayed job was accepted because it is due within the present retention. Nodes do not tell the
+/// due dates, so any shorter retention may be too short.
+Status ConfirmDelayedJobsAtRisk(const Context& context, const std::string& topic,
+                                const Retention& limits) {
+  if (limits.ms < 0) return {};
+  const auto listed =
+      QueueCalls{.client = context.client, .timeout_ms = CountTimeoutMs(context)}.List();
+  if (!listed.ok()) return {};
+  int64_t delayed = 0;
+  for (const auto& queue : listed->queues()) {
+    for (const v1::QueueBacklog& backlog : queue.topics()) {
+      if (backlog.topic() == topic) delayed += backlog.delayed();
+    }
+  }
+  if (delayed == 0) return {};
+  return ConfirmLoss(context, "let " + topic + " keep only " + LimitsText(limits) +
+                                  ", which deletes those of its " +
+                                  Counted(delayed, "delayed job") +
+                                  " that are due later than that?");
 }
 
 // ---- options ----
@@ -191,7 +213,7 @@ Status ConfirmTopicChanges(const Context& context, const std::string& topic,
   const std::optional<Retention> limits = TightenedLimits(view.topics.front(), changes);
   if (!limits) return {};
   const Result<Loss> loss = CountLoss(context, view, *limits);
-  if (loss.ok() && loss->records == 0) return {};
+  if (loss.ok() && loss->records == 0) return ConfirmDelayedJobsAtRisk(context, topic, *limits);
   const std::string how_many = !loss.ok() ? "an unknown number of its records"
                                           : (loss->is_upper_bound ? "up to " : "about ") +
                                                 Grouped(loss->records) + " of its " +
