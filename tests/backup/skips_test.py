@@ -95,6 +95,11 @@ class RecoverTest(BucketCase):
             text, plan = self.make_plan(cluster, seconds)
             self.assertIn("the backup could not be read", text)
             self.assertEqual(plan["backup"]["only_in_backup"], [])
+        self.bucket.set_faults(shares={})
+        wait_until(lambda: "only with --accept-data-loss" in " ".join(cluster.attempt("recover").stdout.split()), PATIENCE,
+                   "the bucket to answer again")
+        self.assertEqual(cluster.attempt("recover", "--apply", cluster.plan_file).returncode, REFUSED)
+        self.bucket.set_faults(shares={"hang": 1})
         applied = cluster.attempt("recover", "--apply", cluster.plan_file)
         self.assertEqual(applied.returncode, 0, applied)
         self.assertIn("not compared with the backup", applied.stderr)

@@ -279,14 +279,29 @@ std::string LastWord(const v1::RecoveryPlan& plan) {
          "restored automatically";
 }
 
+/// For a plan that was made while the bucket did not answer. It may do so by now.
+Status CompareAgain(const Context& context, v1::RecoveryPlan* plan) {
+  constexpr int64_t kLongestComparisonMs = 10'000;  // the partitions are down meanwhile
+  RecoveryCalls calls(context.client);
+  TRY_ASSIGN(const auto surveys, Surveyor(calls).Survey(context.connection.bootstrap));
+  const auto comparison = WhileShowing(context, "reading the backup", [&] {
+    return CompareWithBackup(calls, *plan, surveys, kLongestComparisonMs);
+  });
+  if (comparison) *plan->mutable_backup() = *comparison;
+  return {};
+}
+
 Status Apply(const Context& context, const RecoverOptions& options) {
   if (!options.give_up.empty() || !options.save.empty()) {
     return Error{ErrorCode::kInvalidArgument,
                  "--apply does what the plan says, no more: give --give-up and --save when you "
                  "create the plan"};
   }
-  TRY_ASSIGN(const v1::RecoveryPlan plan, ReadPlan(options.apply));
-  if (!options.accept_data_loss) TRY(CheckKeepsBackedUpRecords(plan));
+  TRY_ASSIGN(v1::RecoveryPlan plan, ReadPlan(options.apply));
+  if (!options.accept_data_loss) {
+    if (!plan.backup().problem().empty()) TRY(CompareAgain(context, &plan));
+    TRY(CheckKeepsBackedUpRecords(plan));
+  }
   if (!plan.backup().problem().empty()) {
     std::cerr << "jangada: warning: the plan was not compared with the backup, which may hold "
                  "records that it gives up\n";

@@ -92,9 +92,10 @@ std::string HowToSaveRecords(const v1::BackupComparison& backup) {
          "  jangada -b $SPARE cluster restore --apply restore.json --rehearse\n"
          "  jangada -b $SPARE consume " +
          Printable(first.topic()) + " --partition " + std::to_string(first.partition()) +
-         " --from " + std::to_string(first.base_offset()) + " -o json >saved.json\n" +
+         " --from " + std::to_string(first.base_offset()) + " -o json >" +
+         Printable(first.topic()) + "-" + std::to_string(first.partition()) + ".json\n" +
          ComparisonParagraph(
-             "After the recovery, `jangada produce TOPIC --json <saved.json` appends them again. "
+             "After the recovery, `jangada produce TOPIC --json <FILE` appends them again. "
              "This plan is applied only with --accept-data-loss.");
 }
 
