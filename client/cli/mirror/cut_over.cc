@@ -184,8 +184,10 @@ class Promotion {
     Error refusal = NotPromoted(losses);
     refusal.message +=
         ". Drain the queue at the source: run its workers until `jangada queue describe` shows no "
-        "waiting or delayed job, and redrive or discard what `jangada queue dead` lists. Or accept "
-        "this with --allow-undrained-queues";
+        "waiting or delayed job, and redrive or discard what `jangada queue dead` lists. A demoted "
+        "topic takes no dead letters, so if jobs are dying, first take the demotion back with "
+        "`jangada mirror promote --source-lost` there. Or accept this with "
+        "--allow-undrained-queues";
     return refusal;
   }
 
