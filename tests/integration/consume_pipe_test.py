@@ -189,6 +189,13 @@ class GroupPipeTest(EitherWay, PipeCase):
         self.do("produce", "other", "--create", "--value", "x")
         self.do("consume", "other", "--group", self.name, "--from", "end")
 
+    def test_a_slow_reader_is_given_no_more_than_it_takes_before_a_partition_must_move(self) -> None:
+        self.fill(1000)
+        consumer = self.start("--follow")
+        self.take(consumer.stdout, 3)
+        self.eventually(lambda: self.done() == 2, "two records to be done")
+        self.assertLessEqual(len(consumer.stdout.read(10_000).split()), 3)
+
     def test_a_rebalance_repeats_nothing_that_is_in_the_pipe(self) -> None:
         self.fill(5)
         consumer = self.start("--follow")

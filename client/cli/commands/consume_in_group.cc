@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -110,26 +111,33 @@ class Share {
   void KeepOnly(const std::set<TopicPartition>& kept) {
     std::erase_if(offsets_, [&](const auto& entry) {
       if (kept.contains(entry.first)) return false;
+      if (entry.first == polled_.where) unprinted_ = {};
       if (unfinished_.erase(entry.first) > 0) consumer_.Unassign(entry.first);
       return true;
     });
   }
 
-  /// Prints the next records, at most `limit`, and answers how many.
-  Result<int64_t> PrintNext(const RecordFormat& format, int64_t limit) {
-    TRY_ASSIGN(const ConsumedRecords polled, Poll());
+  /// Prints the next records, and answers how many: at most `limit`, and no more once they fill
+  /// `room` bytes.
+  Result<int64_t> PrintNext(const RecordFormat& format, int64_t limit, int64_t room) {
+    if (unprinted_.empty()) {
+      TRY_ASSIGN(polled_, Poll());
+      unprinted_ = polled_.records;
+      if (unfinished_.contains(polled_.where)) TellOfDeleted(polled_);
+    }
+    const ConsumedRecords& polled = polled_;
     if (!unfinished_.contains(polled.where)) {
+      unprinted_ = {};
       for (const TopicPartition& where : std::set(unfinished_)) Advance(where, std::nullopt);
       return 0;
     }
-    TellOfDeleted(polled);
     const int64_t end = StopsAtEnd() ? RangeOf(polled.where).end : INT64_MAX;
     PrintedOffsets& offsets = offsets_[polled.where];
     std::string out;
     int64_t count = 0;
     std::optional<int64_t> first_unprinted;
-    for (const Record& record : polled.records) {
-      if (record.offset >= end || count == limit) {
+    for (const Record& record : unprinted_) {
+      if (record.offset >= end || count == limit || std::ssize(out) >= room) {
         first_unprinted = record.offset;
         break;
       }
@@ -145,6 +153,7 @@ class Share {
       }
       ++count;
     }
+    unprinted_ = unprinted_.subspan(static_cast<size_t>(count));
     TRY(out_.Write(out));
     offsets.ForgetDone(out_);
     Advance(polled.where, first_unprinted);
@@ -232,6 +241,8 @@ class Share {
   Consumer consumer_;
   OffsetsByPartition offsets_;
   std::set<TopicPartition> unfinished_;
+  ConsumedRecords polled_;
+  std::span<const Record> unprinted_;  // of polled_, since a slow reader gets a poll in parts
   int64_t passed_offsets_ = 0;
 };
 
@@ -294,13 +305,14 @@ class GroupPrinter {
   }
 
   Status PrintOrAwaitReader() {
-    if (Done()) {
+    const int64_t room = out_.Room();
+    if (Done() || room <= 0) {
       out_.Pause();
       return {};
     }
     const int64_t limit = options_.count > 0 ? options_.count - printed_ : INT64_MAX;
     const int64_t passed = share_->passed_offsets();
-    TRY_ASSIGN(const int64_t count, share_->PrintNext(format_, limit));
+    TRY_ASSIGN(const int64_t count, share_->PrintNext(format_, limit, room));
     printed_ += count;
     if (count > 0 || share_->passed_offsets() > passed) waits_since_us_ = NowUs();
     if (Done()) commit_at_us_ = NowUs() + kCommitEveryUs;  // a fast reader needs only the last

@@ -19,6 +19,8 @@ constexpr int64_t kShortestPauseUs = 100;
 constexpr int64_t kLongestPauseUs = 50'000;
 /// How long a signal or a rebalance waits for the reader to take the rest.
 constexpr int64_t kTakeRestUs = 3'000'000;
+constexpr int64_t kPacePeriodUs = 1'000'000;
+static_assert(2 * kPacePeriodUs < kTakeRestUs, "a steady reader takes the rest in time");
 /// Ctrl-C and systemd signal the reader too, which may need this long to end.
 constexpr int64_t kReaderEndsUs = 500'000;
 
@@ -52,6 +54,18 @@ RecordOutput::RecordOutput(const Output& output) : output_(output) {
 RecordOutput::~RecordOutput() {
   if (!CheckReader().ok()) (void)std::raise(SIGPIPE);  // as a further write would
   pthread_sigmask(SIG_SETMASK, &earlier_mask_, nullptr);
+}
+
+/// The room doubles each time that a fast reader has taken everything.
+int64_t RecordOutput::Room() {
+  if (!has_reader()) return INT64_MAX;
+  if (const int64_t elapsed_us = NowUs() - period_began_us_; elapsed_us >= kPacePeriodUs) {
+    taken_in_last_period_ = (taken_ - taken_before_period_) / (elapsed_us / kPacePeriodUs);
+    taken_before_period_ = taken_;
+    period_began_us_ += elapsed_us;
+  }
+  const int64_t pace = std::max({taken_in_last_period_, taken_ - taken_before_period_, int64_t{1}});
+  return pace - (written_ - taken_);
 }
 
 Status RecordOutput::Write(std::string_view records) {

@@ -25,6 +25,9 @@ class RecordOutput {
   /// reader is still there shortly before this time is over.
   void set_lock_ms(int64_t lock_ms) { lock_ms_ = lock_ms; }
 
+  /// How many bytes may be written so that the reader needs about a second for what waits for it;
+  /// at least 1 if nothing waits. What is in a pipe cannot be handed to another consumer.
+  int64_t Room();
   /// Blocks while the pipe is full. kIoError, also if a signal ends that wait.
   Status Write(std::string_view records);
   /// Looks how far the reader has come, and whether it is still there.
@@ -64,6 +67,10 @@ class RecordOutput {
   int64_t taken_ = 0;
   int64_t done_ = 0;
   int64_t taken_at_us_ = NowUs();  // or when the reader was given something after it had all
+  // The reader's pace, in bytes.
+  int64_t period_began_us_ = NowUs();
+  int64_t taken_before_period_ = 0;
+  int64_t taken_in_last_period_ = 0;
   bool is_reader_gone_ = false;
   bool has_write_failed_ = false;
 };
