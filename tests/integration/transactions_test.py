@@ -120,6 +120,15 @@ class TransactionsTest(ClusterCase):
         self.await_end()
         self.assertEqual(self.read(), [b"behind it"])
 
+    def test_a_queue_is_not_drained_while_an_open_transaction_holds_jobs_back(self) -> None:
+        self.do("queue", "create", self.topic, self.topic)
+        producer = self.begin(lines("open", 30))
+        self.do("produce", self.topic, "--partition", "0", "--value", "behind")
+        held = self.jangada("consume", self.topic, "--queue", self.topic, "--timeout", "2s")
+        self.assertEqual((held.returncode, held.stdout), (4, b""), held.stderr)
+        self.ends(producer, 0)
+        self.assertIn(b"behind", self.jangada("consume", self.topic, "--queue", self.topic).stdout.splitlines())
+
     def test_a_read_to_the_end_waits_for_an_open_transaction(self) -> None:
         self.do("produce", self.topic, "--partition", "0", "--value", "before")
         producer = self.begin(lines("open", 30))

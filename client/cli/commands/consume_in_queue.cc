@@ -44,6 +44,7 @@ class QueuePrinter {
         worker_(worker) {}
 
   Status Run() {
+    if (!options_.follow && options_.count == 0) NoteEnds();
     Status read;
     while (read.ok() && !IsOver() && !stop_.requested()) read = Step();
     read.ok() && IsOver() ? out_.EndInput() : out_.EndInputEarly();
@@ -159,8 +160,18 @@ class QueuePrinter {
     }
   }
 
+  /// A topic that cannot be described is the worker's to report.
+  void NoteEnds() {
+    const auto states = context_.client.DescribePartitions(
+        options_.topics, std::min(context_.timeout_ms, kAskQueueMs));
+    if (!states.ok()) return;
+    for (const PartitionStateView& state : *states) {
+      if (state.holding_transaction) ranges_[state.where].end = state.high_watermark;
+    }
+  }
+
   Result<QueueRest> AskForRest() const {
-    return RestOfQueue(context_.client, options_.queue, options_.topics,
+    return RestOfQueue(context_.client, options_.queue, options_.topics, ranges_,
                        std::min(context_.timeout_ms, kAskQueueMs));
   }
 
@@ -203,7 +214,9 @@ class QueuePrinter {
     std::string trouble = worker_.trouble();
     if (trouble.empty()) trouble = rest_.trouble;
     if (!trouble.empty()) return Error{ErrorCode::kUnavailable, nothing + ": " + Sentence(trouble)};
-    return Error{ErrorCode::kTimeout, nothing + ", after " + Counted(printed_, "record")};
+    return Error{ErrorCode::kTimeout,
+                 nothing + ", after " + Counted(printed_, "record") +
+                     (ranges_.empty() ? "" : HeldBackText(context_, options_, ranges_))};
   }
 
   const Context& context_;
@@ -212,6 +225,7 @@ class QueuePrinter {
   const StopSignal stop_;
   RecordOutput& out_;
   QueueWorker& worker_;
+  ReadRanges ranges_;           // of the partitions that had an open transaction at the start
   std::deque<Printed> undone_;  // in the order of the output
   size_t most_in_pipe_ = SIZE_MAX;
   std::deque<std::future<Status>> answers_;

@@ -13,7 +13,8 @@
 namespace jangada::client {
 
 Result<QueueRest> RestOfQueue(Client& client, const std::string& queue,
-                              const std::vector<std::string>& topics, int64_t timeout_ms) {
+                              const std::vector<std::string>& topics, const ReadRanges& ranges,
+                              int64_t timeout_ms) {
   const auto described = QueueCalls{client, timeout_ms}.Describe(queue);
   if (!described.ok()) {
     const Error& error = described.error();
@@ -29,6 +30,8 @@ Result<QueueRest> RestOfQueue(Client& client, const std::string& queue,
     rest.waiting += one.waiting();
     rest.in_flight += one.in_flight();
     if (rest.trouble.empty()) rest.trouble = HindranceSentence(one);
+    const auto range = ranges.find({one.topic(), one.partition()});
+    if (range != ranges.end() && one.end_offset() < range->second.end) rest.is_complete = false;
   }
   for (const v1::PartitionId& one : described->silent_partitions()) {
     if (std::ranges::count(topics, one.topic()) == 0) continue;

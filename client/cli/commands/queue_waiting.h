@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "client/cli/commands/consume_command.h"
 #include "jangada/client.h"
 
 namespace jangada::client {
@@ -19,9 +20,11 @@ struct QueueRest {
   std::string trouble = {};  // why it is not, or what holds up a partition
 };
 
-/// An error will last; those that may pass make it incomplete.
+/// An error will last; those that may pass make it incomplete. So does an open transaction that
+/// keeps the queue from the end of one of `ranges`.
 Result<QueueRest> RestOfQueue(Client& client, const std::string& queue,
-                              const std::vector<std::string>& topics, int64_t timeout_ms);
+                              const std::vector<std::string>& topics, const ReadRanges& ranges,
+                              int64_t timeout_ms);
 
 struct QueueLocks {
   int64_t duration_ms = 0;
