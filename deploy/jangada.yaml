@@ -30,6 +30,11 @@ cluster:
   # Unit: true or false; default: false
   join: false
 
+  # This node's cluster exists, so with an empty data_dir the node waits for it and founds no other.
+  # `jangada node listen` sets it, and founds one all the same with --new-cluster.
+  # Unit: true or false; default: false
+  founded: false
+
   # A node with a new id and an empty data_dir joins without `jangada node add`. The same on all
   # nodes.
   # Unit: true or false; default: false
