@@ -269,3 +269,6 @@ class OutageTest(WorkersCase):
             self.assertNotIn("is new", failed.exception.details())
             return str(failed.exception.details())
         wait_until(lambda: "has not reached the controller" in refusal(), PATIENCE, "the node's answer", 0.1)
+        for command in ("topic list", "partition list", "queue list", "topic trash"):
+            with self.assertRaises(RuntimeError, msg=command):
+                self.cluster.run(*command.split(), "--timeout", "1s", node=1)

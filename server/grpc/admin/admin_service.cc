@@ -12,6 +12,7 @@
 #include "server/config/log_level.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
+#include "server/grpc/call/loaded_metadata.h"
 #include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
@@ -67,6 +68,7 @@ void ServeDeleteTopic(UnaryCall* call, const v1::DeleteTopicRequest* request,
 void ServeListTopics(UnaryCall* call, const v1::ListTopicsRequest*,
                      v1::ListTopicsResponse* response) {
   const ClusterMetadataPtr metadata = call->broker().metadata();
+  if (!call->Passes(CheckLoaded(*metadata))) return;
   for (const auto& [name, topic] : metadata->topics) {
     auto* entry = response->add_topics();
     entry->set_name(name);
@@ -90,6 +92,7 @@ void ServeDescribeTopics(UnaryCall* call, const v1::DescribeTopicsRequest* reque
       ToProto(*topic, call->broker(), described.add_topics());
     }
     if (request->names().empty()) {
+      TRY(CheckLoaded(metadata));
       for (const auto& [name, topic] : metadata.topics)
         ToProto(*topic, call->broker(), described.add_topics());
     }

@@ -12,6 +12,7 @@
 #include "server/grpc/admin/await_followers.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
+#include "server/grpc/call/loaded_metadata.h"
 #include "server/grpc/call/unary_call.h"
 #include "server/grpc/forwarding/partition_views.h"
 #include "server/reports/partition_health.h"
@@ -112,6 +113,7 @@ void ServeDescribePartitions(UnaryCall* call, const v1::DescribePartitionsReques
       call->scope(),
       [request, wanted](const ClusterMetadata& metadata) -> Result<size_t> {
         TRY_ASSIGN(*wanted, PartitionsAskedFor(*request, metadata));
+        if (wanted->empty()) TRY(CheckLoaded(metadata));
         return wanted->size();
       },
       [call, wanted, wait_us = *wait_us, response](const Result<size_t>& found) {

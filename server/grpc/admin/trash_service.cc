@@ -7,6 +7,7 @@
 #include "server/broker/trash_admin.h"
 #include "server/cluster/inspection.h"
 #include "server/cluster/topic_config.h"
+#include "server/grpc/call/loaded_metadata.h"
 #include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
@@ -55,6 +56,7 @@ void AddLaggingPartitions(Broker& broker, const TrashContents& trash,
 
 void ServeListTrash(UnaryCall* call, const v1::ListTrashRequest* request,
                     v1::ListTrashResponse* response) {
+  if (!call->Passes(CheckLoaded(*call->broker().metadata()))) return;
   const Result<TrashContents> trash = call->options().trash_admin->ListTrash();
   if (!trash.ok()) return call->Fail(trash.error());
   response->set_retention_ms(trash->retention_ms);

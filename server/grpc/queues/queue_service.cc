@@ -8,6 +8,7 @@
 #include "server/broker/queue_messages.h"
 #include "server/broker/requester.h"
 #include "server/cluster/queue_config.h"
+#include "server/grpc/call/loaded_metadata.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/queue_leaders.h"
 #include "server/grpc/queues/leader_service.h"
@@ -104,6 +105,7 @@ void ServeDeleteQueue(UnaryCall* call, const v1::DeleteQueueRequest* request,
 
 void ServeListQueues(UnaryCall* call, const v1::ListQueuesRequest*,
                      v1::ListQueuesResponse* response) {
+  if (!call->Passes(CheckLoaded(*call->broker().metadata()))) return;
   const auto answer = [call, response](QueueSurvey survey) {
     const ClusterMetadataPtr metadata = call->broker().metadata();
     if (metadata->queues == nullptr) return call->Answer();
