@@ -296,7 +296,7 @@ class GroupPrinter {
     const bool reads = share_ && member_.trouble().empty();
     TRY_ASSIGN(const Membership membership, member_.Await(version_, reads ? 0 : kGroupPollMs));
     if (membership.version != version_) return Follow(membership);
-    if (reads && share_) TRY(PrintOrAwaitReader());
+    if (reads && share_) TRY(PrintOrAwaitReader(*share_));
     out_.Refresh();
     if (IsOver()) return {};
     TRY(out_.CheckReader());
@@ -304,17 +304,17 @@ class GroupPrinter {
     return Done() ? Status() : CheckPatience();
   }
 
-  Status PrintOrAwaitReader() {
+  Status PrintOrAwaitReader(Share& share) {
     const int64_t room = out_.Room();
     if (Done() || room <= 0) {
       out_.Pause();
       return {};
     }
     const int64_t limit = options_.count > 0 ? options_.count - printed_ : INT64_MAX;
-    const int64_t passed = share_->passed_offsets();
-    TRY_ASSIGN(const int64_t count, share_->PrintNext(format_, limit, room));
+    const int64_t passed = share.passed_offsets();
+    TRY_ASSIGN(const int64_t count, share.PrintNext(format_, limit, room));
     printed_ += count;
-    if (count > 0 || share_->passed_offsets() > passed) waits_since_us_ = NowUs();
+    if (count > 0 || share.passed_offsets() > passed) waits_since_us_ = NowUs();
     if (Done()) commit_at_us_ = NowUs() + kCommitEveryUs;  // a fast reader needs only the last
     return {};
   }
