@@ -109,7 +109,7 @@ class DrainTest(ClusterTest):
 class GrowthTest(ClusterTest):
     def test_new_nodes_get_their_share_no_faster_than_the_rate(self) -> None:
         self.begin(1)
-        self.ask("topic create t --partitions 6")
+        self.ask("topic create t --partitions 6 --replicas 1")
         records = [f"{number} {'x' * 1000}" for number in range(6000)]
         self.ask("produce t --key-field 1", data="\n".join(records))
         self.assertIn("the cluster has 1", self.ask("topic alter t --replicas 3", 2))
@@ -288,7 +288,7 @@ class ReplacementTest(ClusterTest):
 
     def test_in_a_cluster_that_grew_it_has_its_share_when_the_wait_ends(self) -> None:
         self.begin(1)
-        self.ask("topic create t --partitions 8")
+        self.ask("topic create t --partitions 8 --replicas 1")
         for number in (2, 3, 4):
             self.join(number)
         self.ask("topic alter t --replicas 3")

@@ -251,7 +251,8 @@ class OneNodeTest(AccessCase):
             self.assertRegex(answer, '"(open|old)"', method)
         topic = client.call("Admin/DescribeTopics").topics[0]
         self.assertEqual((dict(topic.configs), topic.configs_hidden), ({}, True))
-        self.assertEqual({one.topic for one in client.call("ClusterStatus/GetNodeReport").partitions}, {"TOPIC"})
+        self.assertEqual({one.topic for one in client.call("ClusterStatus/GetNodeReport").partitions},
+                         {"TOPIC", "open"})
         self.assertNotIn("secret", client.open("Maintenance/CheckStop").send().half_close().responses.details())
         self.assertIn("hidden", str(client.call("ConsumerGroup/ListGroups")), "as in Kafka")
         self.grant(who, "describe:@ours")
