@@ -219,9 +219,10 @@ class IncidentsTest(ProcedureCase):
         plan = str(cluster.folder / "plan.json")
 
         def recovers():
-            """A plan is refused for some seconds after an empty node has connected."""
-            return all(cluster.run_as(cluster.admin, "recover", step, plan, "--yes", node=3).returncode == 0
-                       for step in ("--save", "--apply"))
+            """A plan is refused for some seconds after an empty node has connected. It purges a topic that the last
+            comparison has undeleted for a moment, and that the backup may still have."""
+            return all(cluster.run_as(cluster.admin, "recover", *step, plan, "--yes", node=3).returncode == 0
+                       for step in (["--save"], ["--accept-data-loss", "--apply"]))
         cluster.feature(Trash).may_be_purged = True
         with cluster.clients_stopped():  # so node 3 has all that was acknowledged
             cluster.await_caught_up()
