@@ -13,6 +13,8 @@
 #include "client/cli/parser/values.h"
 #include "client/cli/status/catch_up_watch.h"
 #include "client/cli/stop_signal.h"
+#include "client/routing/ask.h"
+#include "jangada/v1/status.pb.h"
 
 namespace jangada::client {
 namespace {
@@ -51,6 +53,17 @@ Result<std::vector<std::string>> WhatIsMissingInTrash(const Context& context, in
   return missing;
 }
 
+/// A cluster that has just grown survives the loss of its first node only with three voters.
+Result<bool> ControllerLacksVoters(const Context& context, int64_t timeout_ms) {
+  constexpr int kVotersOfThreeNodes = 3;
+  TRY_ASSIGN(const auto report, Ask<v1::NodeReport>(context.client.core(), CallKind::kList,
+                                                    timeout_ms, v1::GetNodeReportRequest()));
+  if (report.controller_voters().empty()) return false;
+  const auto stays = [](const v1::NodeReport::Member& node) { return !node.has_removing_for_ms(); };
+  return report.controller_voters_size() < kVotersOfThreeNodes &&
+         std::ranges::count_if(report.members(), stays) >= kVotersOfThreeNodes;
+}
+
 /// One look. An error that may pass is something that is missing, too; `before` is what was missing
 /// at the last look, which counts on where this one had no time to look.
 Result<std::vector<std::string>> Look(const Context& context, const WaitOptions& options,
@@ -78,6 +91,10 @@ Result<std::vector<std::string>> Look(const Context& context, const WaitOptions&
   for (PartitionStateView& state : *states) watch.Correct(state, factors[state.where.topic]);
   std::vector<std::string> missing = WhatIsMissing(*cluster, *states, /*all_caught_up=*/true);
   if (!missing.empty() || !options.topics.empty()) return missing;
+  const Result<bool> lacks_voters = ControllerLacksVoters(context, timeout_ms);
+  if (lacks_voters.ok() && *lacks_voters) {
+    return std::vector<std::string>{"the controller does not have three voters yet"};
+  }
   auto in_trash = WhatIsMissingInTrash(context, timeout_ms);
   return in_trash.ok() ? std::move(in_trash) : judge(in_trash.error());
 }
