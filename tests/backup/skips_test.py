@@ -96,8 +96,8 @@ class RecoverTest(BucketCase):
             self.assertIn("the backup could not be read", text)
             self.assertEqual(plan["backup"]["only_in_backup"], [])
         self.bucket.set_faults(shares={})
-        wait_until(lambda: "only with --accept-data-loss" in " ".join(cluster.attempt("recover").stdout.split()), PATIENCE,
-                   "the bucket to answer again")
+        wait_until(lambda: "only with --accept-data-loss" in " ".join(cluster.attempt("recover").stdout.split()),
+                   PATIENCE, "the bucket to answer again")
         self.assertEqual(cluster.attempt("recover", "--apply", cluster.plan_file).returncode, REFUSED)
         self.bucket.set_faults(shares={"hang": 1})
         applied = cluster.attempt("recover", "--apply", cluster.plan_file)
