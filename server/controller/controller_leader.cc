@@ -34,6 +34,10 @@ bool DependsOnWhoIsUp(const request::Request& request) {
          !std::holds_alternative<request::AddNode>(request);
 }
 
+Error MayBeStarting(NodeId node) {
+  return {ErrorCode::kUnavailable, Name(node) + " may still be starting"};
+}
+
 Assignment NewPartitionsOf(const record::Body& body) {
   if (const auto* create = std::get_if<record::CreateTopic>(&body)) return create->assignment;
   if (const auto* add = std::get_if<record::AddPartitions>(&body)) return add->assignment;
@@ -68,21 +72,26 @@ std::vector<Candidate> ControllerLeader::FitCandidates() const {
 }
 
 /// Just after its own start a leader cannot tell a node that is down from one that it has not heard
-/// yet. It would refuse replicas, crowd them on few nodes, or purge topics with a removal.
+/// yet. It would refuse replicas, crowd them on few nodes, or purge topics with a removal. The same
+/// holds for a node that has just registered: its first status may wait for its metadata.
 Status ControllerLeader::CheckKnowsWhoIsUp() const {
   if (metadata().cluster_id.IsZero()) {
     return Error{ErrorCode::kUnavailable, "the cluster is still being bootstrapped"};
   }
+  const int64_t now_us = context_.executor.NowUs();
+  for (const auto& [id, at_us] : registered_us_) {
+    if (now_us - at_us >= Liveness::kWindowUs || context_.liveness.IsLive(id, now_us)) continue;
+    if (context_.liveness.LastContactUs(id) < at_us) return MayBeStarting(id);
+  }
   const int64_t patience_us =
       NeverHeldATopic(metadata()) ? kFoundingPatienceUs : Liveness::kWindowUs;
-  if (context_.executor.NowUs() - started_us_ >= patience_us) return {};
+  if (now_us - started_us_ >= patience_us) return {};
   for (const auto& [id, node] : metadata().nodes) {
     if (node.disk_id.IsZero() || node.removing) continue;
     // Its rack is known from then on.
     const bool has_registered = node.grpc.port != 0 || node.http.port != 0;
     if (has_registered && context_.liveness.WasHeard(id)) continue;
-    return Error{ErrorCode::kUnavailable,
-                 "node " + std::to_string(id.value()) + " may still be starting"};
+    return MayBeStarting(id);
   }
   return {};
 }
@@ -133,6 +142,7 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
   const auto* create = std::get_if<request::CreateTopic>(&request);
   const auto* registration = std::get_if<request::RegisterNode>(&request);
   const NodeInfo* known = registration ? metadata().FindNode(registration->node.id) : nullptr;
+  if (known != nullptr && body.ok()) registered_us_[known->id] = context_.executor.NowUs();
   const bool nothing_new =
       body.ok() && known != nullptr && *known == std::get<record::RegisterNode>(*body).node;
   const auto* level = body.ok() ? std::get_if<record::SetFeatureLevel>(&*body) : nullptr;

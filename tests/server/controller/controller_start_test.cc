@@ -142,6 +142,22 @@ TEST_F(ControllerStartTest, ALeaderThatHasJustStartedGivesTheOthersAMomentAndNoM
   EXPECT_EQ(node(1).metadata->FindTopic("u")->partitions[0].replicas.back(), NodeId(3));
 }
 
+TEST_F(ControllerStartTest, ANodeThatHasJustRegisteredIsNotDownBeforeItsFirstStatus) {
+  BootThree();
+  ASSERT_TRUE(CreateTopic(1, Topic("t", 1, 1)).ok());
+  RunForSeconds(15);
+  ASSERT_TRUE(
+      Wait([&](auto done) { node(1).controller->AddNode(NodeId(4), std::move(done)); }).ok());
+  BootLate(4);
+  executor_.RunFor(kSecond);  // without statuses
+  ASSERT_TRUE(node(4).controller->registered());
+  const auto moved = std::make_shared<std::optional<Status>>();
+  node(1).controller->MovePartition({"t", 0}, Nodes({4}), [moved](Status is) { *moved = is; });
+  executor_.RunFor(kSecond / 2);
+  RunForSeconds(2);
+  EXPECT_TRUE(Outcome(moved).ok()) << Outcome(moved).error();
+}
+
 TEST_F(ControllerStartTest, ANodeCorrectsTheAddressesThatACopyOfItRegistered) {
   BootThree();
   request::RegisterNode copy{{}, MakeNode(3)};
