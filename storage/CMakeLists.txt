@@ -28,8 +28,10 @@ jangada_library(jangada_storage
     rocks/entries/aborted_rows.cc rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
     rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/damaged_block.cc
     rocks/entries/log_rewriter.cc rocks/entries/row_cursor.cc rocks/entries/stretch_window.cc
-    rocks/load.cc rocks/log_syncer.cc rocks/log_syncer_queue.cc rocks/replacer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
+    rocks/load.cc rocks/log_syncer.cc rocks/replacer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
     rocks/store_files.cc rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc
+    rocks/syncer/damage_recorder.cc rocks/syncer/frame_committer.cc rocks/syncer/log_batch.cc
+    rocks/syncer/space_admission.cc rocks/syncer/submission_queue.cc rocks/syncer/sync_scheduler.cc
     rocks/space/damaged_stores.cc rocks/space/deleted_keys.cc rocks/space/entry_mover.cc rocks/space/segment_census.cc
     rocks/space/segment_eraser.cc rocks/space/segment_reclaimer.cc rocks/space/segment_tidier.cc
     rocks/space/space_reclaimer.cc rocks/space/store_erasure.cc rocks/space/table_eraser.cc

@@ -72,11 +72,9 @@ std::string ReadSealed(const std::string& path) {
   return bytes.ok() && Unseal(*bytes) ? *bytes : "";
 }
 
-/// The oldest one that holds all of `meta`, so that older programs read it where they can.
 uint32_t FormatVersionOf(const DataFolderMeta& meta) {
-  if (!meta.restore_name.empty()) return DataFolderMeta::kFormatVersion;
-  return meta.feature_level > 0 ? DataFolderMeta::kFeatureLevelFormatVersion
-                                : DataFolderMeta::kFirstFormatVersion;
+  return meta.restore_name.empty() ? DataFolderMeta::kFeatureLevelFormatVersion
+                                   : DataFolderMeta::kFormatVersion;
 }
 
 std::string Encode(const DataFolderMeta& meta) {
@@ -87,7 +85,7 @@ std::string Encode(const DataFolderMeta& meta) {
   body += meta.disk_id.Raw();
   body += meta.cluster_id.Raw();
   AppendSized(&body, meta.seed_disks);
-  if (version != DataFolderMeta::kFirstFormatVersion) AppendBig(&body, meta.feature_level);
+  AppendBig(&body, meta.feature_level);
   if (version == DataFolderMeta::kFormatVersion) {
     AppendSized(&body, meta.restore_name);
     body += meta.restored_from.Raw();

@@ -175,12 +175,9 @@ Status Node::Impl::OpenDisk() {
   TRY(CheckFeatureLevel(folder->meta()));
   // Before anything is made there: the disk that holds the log may not be mounted yet.
   TRY(CheckLogPresence(*folder));
-  identity = std::make_unique<SavedIdentity>(
-      folder->meta(), [this](const storage::DataFolderMeta& meta) -> Status {
-        TRY(folder->Save(meta));  // first: older programs refuse the folder before its log changes
-        store->UpgradeFormat(StoreFormatOf(meta));
-        return {};
-      });
+  // Before the data is upgraded, so that bad security options leave it as it was.
+  TRY_ASSIGN(security, OpenSecurity(config));
+  identity = std::make_unique<SavedIdentity>(*folder);
   rollback_guard = std::make_unique<RollbackGuard>(
       RollbackGuard::Context{
           .self = config.self(),
@@ -191,7 +188,6 @@ Status Node::Impl::OpenDisk() {
   writer = std::make_unique<ThreadExecutor>("log-writer");
   storage::RocksOptions options;
   options.path = folder->log_path();
-  options.format = StoreFormatOf(folder->meta());
   options.disk_id = folder->meta().disk_id;
   options.min_free_bytes = MinFreeBytes(config);
   options.reserves_space = config.storage.reserve_space;
@@ -299,7 +295,6 @@ Status Node::Impl::Start() {
   TRY_ASSIGN(grpc_tls, OpenGrpcTls(config, tls));
   TRY_ASSIGN(bucket, OpenBucket(config));
   TRY(OpenDisk());
-  TRY_ASSIGN(security, OpenSecurity(config));
   if (tls) AuditRefusedHandshakes(*tls, *security);
   TRY_ASSIGN(std::vector<storage::GroupState> loaded, store->Load());
   log::Info("opened data directory path={} node={} disk={} groups={}", config.data_dir,

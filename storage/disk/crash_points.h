@@ -24,12 +24,14 @@ inline constexpr std::string_view kCrashAfterRewrite = "after_rewrite";  // dura
 inline constexpr std::string_view kCrashAfterOpen =
     "after_open";  // recovered, damage not yet marked
 
-// With a segment log: the upgrade, writing, opening, reclaiming.
-inline constexpr std::string_view kCrashBeforeUpgrade = "before_upgrade";
+// Of the segment log: beginning it, writing, opening, reclaiming.
+inline constexpr std::string_view kCrashBeforeBegin = "before_begin";  // its first file is there
+inline constexpr std::string_view kCrashAfterBegin = "after_begin";    // mark not yet noted
 inline constexpr std::string_view kCrashAfterNewSegment = "after_new_segment";
 inline constexpr std::string_view kCrashAfterFrameWrite = "after_frame_write";  // not yet synced
 inline constexpr std::string_view kCrashAfterFrameSync = "after_frame_sync";    // not yet applied
 inline constexpr std::string_view kCrashInReplay = "in_replay";
+inline constexpr std::string_view kCrashInResume = "in_resume";        // not yet flushed
 inline constexpr std::string_view kCrashAfterResume = "after_resume";  // mark not yet noted
 inline constexpr std::string_view kCrashInRebuild = "in_rebuild";      // after each of its steps
 inline constexpr std::string_view kCrashBeforeFlush = "before_flush";

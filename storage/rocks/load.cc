@@ -10,6 +10,7 @@
 #include "storage/disk/crash_points.h"
 #include "storage/rocks/entries/row_cursor.h"
 #include "storage/rocks/entries/row_encoder.h"
+#include "storage/rocks/segment_log.h"
 #include "storage/rocks/slices.h"
 
 namespace jangada::storage {
@@ -311,13 +312,14 @@ Result<rocksdb::WriteBatch> RecordDamage(const RocksDb& db, LoadedLogs* loaded, 
   return batch;
 }
 
-Result<LoadedLogs> LoadFirstFormat(const RocksOpened& opened, const SyncedMark* mark) {
-  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(opened.db, opened.suspect));
-  const bool lost_writes = opened.db.db->GetLatestSequenceNumber() < mark->noted();
-  TRY_ASSIGN(rocksdb::WriteBatch batch, RecordDamage(opened.db, &loaded, lost_writes));
-  if (batch.Count() == 0) return loaded;
-  const rocksdb::Status status = opened.db.WriteSynced(&batch);
-  if (!status.ok()) return ToError(status, "note which groups are damaged");
+/// A store that is new or has format 1. It gets its segment log.
+Result<LoadedLogs> LoadWithoutSegments(const RocksOpened& opened, uint64_t synced) {
+  const RocksDb& db = opened.db;
+  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, opened.suspect));
+  const bool lost_writes = db.db->GetLatestSequenceNumber() < synced;
+  TRY_ASSIGN(rocksdb::WriteBatch batch, RecordDamage(db, &loaded, lost_writes));
+  db.PutFormat(&batch);
+  TRY_ASSIGN(loaded.position, BeginSegments(db, synced, &batch));
   return loaded;
 }
 
@@ -388,7 +390,7 @@ Result<LoadedLogs> LoadSegmentFormat(const RocksOpened& opened, uint64_t synced,
                replayed.end.offset);
   }
   TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, opened.suspect));
-  TRY_ASSIGN(loaded.format, db.Format());  // a frame may have raised it
+  TRY(db.Format());  // a frame may have raised it beyond what this program knows
   const std::string consent = db.path + "/give-up-newest-writes";
   std::error_code ignored;
   if (replayed.lost_frames && loaded.only_copies.contains(kControllerGroup)) {
@@ -398,6 +400,7 @@ Result<LoadedLogs> LoadSegmentFormat(const RocksOpened& opened, uint64_t synced,
   }
   TRY(CheckSegments(db, replayed, &loaded));
   TRY_ASSIGN(rocksdb::WriteBatch batch, RecordDamage(db, &loaded, replayed.lost_frames));
+  db.PutFormat(&batch);
   TRY_ASSIGN(loaded.position, ResumeSegments(db, replayed.end, synced, &batch));
   std::filesystem::remove(consent, ignored);
   return loaded;
@@ -428,11 +431,12 @@ Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, Di
   TRY_ASSIGN(const uint32_t format, db.Format());
   Result<LoadedLogs> loaded = format >= kSegmentStoreFormat
                                   ? LoadSegmentFormat(opened, mark->noted(), space)
-                                  : LoadFirstFormat(opened, mark);
+                                  : LoadWithoutSegments(opened, mark->noted());
   if (!loaded.ok()) return loaded;
-  const uint64_t synced =
-      loaded->position ? loaded->position->frame : db.db->GetLatestSequenceNumber();
-  TRY(mark->Note(synced, db.Manifest()));
+  TRY(mark->Note(loaded->position.frame, db.Manifest()));
+  if (format != 0 && format < kNewestStoreFormat) {
+    log::Info("upgraded the store format={}", kNewestStoreFormat);
+  }
   if (opened.suspect) ClearSuspect(db.path);
   return loaded;
 }

@@ -5,14 +5,20 @@
 
 #include <map>
 #include <set>
+#include <utility>
+#include <vector>
 
+#include "storage/disk/disk_space.h"
+#include "storage/log_store.h"
 #include "storage/rocks/db/rocks_db.h"
-#include "storage/rocks/log_syncer.h"
+#include "storage/rocks/db/synced_mark.h"
+#include "storage/rocks/entries/entry_checker.h"
+#include "storage/rocks/entries/group_log.h"
 
 namespace jangada::storage {
 
 struct LoadedLogs {
-  LogSyncer::Groups groups;
+  GroupLogs groups;
   std::map<GroupId, std::vector<Suspect>> suspects;
   /// Logs whose last rows are damaged, so that their end is not known: the first entry to give up.
   std::vector<std::pair<GroupId, raft::Index>> damaged_tails;
@@ -20,8 +26,7 @@ struct LoadedLogs {
   std::vector<GroupId> erased;    // on this disk, once
   GroupId erased_below;           // so are those below it that are not among `groups`
   bool lost_groups = false;
-  std::optional<LogPosition> position;  // where the segment log goes on; nullopt: format 1
-  uint32_t format = kFirstStoreFormat;
+  LogPosition position;  // where the segment log goes on
 };
 
 /// Whether the `meta` rows of all groups can be understood. kUnsupportedVersion: something newer
@@ -31,7 +36,8 @@ Status CheckRows(const RocksDb& db);
 /// Replays the log, reads the logs of all groups, and makes durable what of them is damaged or
 /// gone. The entries after the last sparse row are checked (64 KiB a group); all are if the store
 /// is suspect. kDataCorrupt: rows are damaged by which the others would be understood.
-/// kFailedPrecondition: segment files are missing that may hold an only copy.
+/// kFailedPrecondition: segment files are missing that may hold an only copy. Last, a new store and
+/// one of an older format get kNewestStoreFormat, in one atomic write; entries stay where they are.
 Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, DiskSpace& space);
 
 /// The logs of a store with a segment log, as a start would find them. No row on the disk changes.

@@ -15,22 +15,20 @@ constexpr size_t kMaxSegmentsInRow = 256;
 
 }  // namespace
 
-// Older formats keep the payloads of replacements in their rows.
 void Replacer::Place(const GroupWrite& write, const Target& target) {
-  if (target.format < kRewriteStoreFormat) return;
-  target.placement.Place(write.replacements, SIZE_MAX, &target.segments->frames());
-  target.segments->AddToDirectories(write, target.placement, &target.batch);
+  target.placement.Place(write.replacements, SIZE_MAX, &target.segments.frames());
+  target.segments.AddToDirectories(write, target.placement, &target.batch);
 }
 
 Result<Replacer::Ranges> Replacer::Rewrite(const GroupWrite& write, const Target& target) {
-  LogRewriter rewriter(db_, write.group, &target.log, target.format);
+  LogRewriter rewriter(db_, write.group, &target.log);
   TRY(rewriter.Plan(write.replacements));
   Place(write, target);
   rewriter.Write(target.placement, &target.batch);
   Ranges changed = rewriter.Changed();
   if (changed.empty()) return changed;
   ++target.log.revision;
-  if (target.format >= kRewriteStoreFormat) NoteReplaced(write.group, rewriter.garbage(), target);
+  NoteReplaced(write.group, rewriter.garbage(), target);
   garbage_[write.group] = rewriter.garbage();
   if (!rewriter.still_damaged().empty()) {
     remainders_.push_back({write.group, rewriter.still_damaged()});
@@ -55,7 +53,7 @@ Replacer::Ranges Replacer::Move(const GroupWrite& write, const Target& target) {
 void Replacer::NoteReplaced(GroupId group, const RewriteGarbage& garbage, const Target& target) {
   Replaced replaced{.group = group,
                     .indices = garbage.dead.indices,
-                    .frame = target.segments->frames().position().frame};
+                    .frame = target.segments.frames().position().frame};
   std::set<uint64_t> segments = garbage.segments;
   const auto open = open_.find(group);
   if (open != open_.end() && open->second.segments.size() < kMaxSegmentsInRow) {
@@ -67,7 +65,7 @@ void Replacer::NoteReplaced(GroupId group, const RewriteGarbage& garbage, const 
   }
   replaced.segments.assign(segments.begin(), segments.end());
   PutReplaced(db_, replaced, &target.batch);
-  if (target.format >= kCompactionStoreFormat) open_[group] = std::move(replaced);
+  open_[group] = std::move(replaced);
 }
 
 std::vector<Replacer::Remainder> Replacer::OnSynced() {

@@ -17,13 +17,12 @@ namespace jangada::storage {
 
 class Replacer {
  public:
-  /// Where a write goes. `segments` null: the store has format 1.
+  /// Where a write goes.
   struct Target {
     GroupLog& log;
     rocksdb::WriteBatch& batch;
-    SegmentLog* segments;
+    SegmentLog& segments;
     Placement& placement;
-    uint32_t format;
   };
   /// What is left of holes that a write has filled in part.
   struct Remainder {

@@ -71,11 +71,8 @@ struct RocksLogStore::Impl {
       : db(std::move(parts.opened.db)),
         space(std::move(parts.space)),
         mark(std::move(parts.mark)),
-        writer({db, *space, views, damage, mark, writer_executor}, std::move(loaded.groups),
-               loaded.erased, loaded.lost_groups, loaded.position, loaded.format),
-        reads({db, views, damage, writer}, std::move(parts.readers), parts.prefetcher) {
-    views.SetErasedBelow(loaded.erased_below);
-  }
+        writer({db, *space, views, damage, mark, writer_executor}, std::move(loaded)),
+        reads({db, views, damage, writer}, std::move(parts.readers), parts.prefetcher) {}
 
   ~Impl() {
     StopThreads();
@@ -186,7 +183,6 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   impl.prefetch_thread = std::move(prefetch_thread);
   impl.reader_threads = std::move(threads);
   TRY(CompleteStoreRows(&impl.db, options));
-  TRY(impl.writer.UpgradeTo(options.format));
   impl.space->Tend();
   store->ReclaimSegmentsOn(impl.segment_thread.emplace("store-segments"));
   impl.reclaimer.emplace(impl.SpaceOn(impl.space_thread.emplace("store-space")),
@@ -240,13 +236,6 @@ Status RocksLogStore::StopAndFlush() {
 void RocksLogStore::ReclaimSegmentsOn(Executor& executor) {
   CHECK(!impl_->segment_reclaimer);
   impl_->segment_reclaimer.emplace(impl_->SpaceOn(executor));
-}
-
-void RocksLogStore::UpgradeFormat(uint32_t format) {
-  CHECK_LE(format, kNewestStoreFormat);
-  if (format < kSegmentStoreFormat) return;
-  // An error is final, so the next write reports it.
-  impl_->writer.Run([impl = impl_.get(), format] { (void)impl->writer.UpgradeTo(format); });
 }
 
 Result<std::vector<GroupState>> RocksLogStore::Load() {

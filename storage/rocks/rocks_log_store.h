@@ -1,4 +1,4 @@
-// RocksLogStore: the real LogStore, one RocksDB and (from format 2 on) one segment log per node.
+// RocksLogStore: the real LogStore, one RocksDB and one segment log per node.
 // All writes of all groups go through one writer, which merges what is queued into one synced
 // write; cold reads are served by a small pool of its own. What it promises about damage is in
 // docs/internals/storage-format.md.
@@ -27,7 +27,8 @@ class RocksLogStore final : public LogStore {
   /// missing: a folder that was not mounted, or restored in part.
   static bool IsIn(const std::string& path);
 
-  /// Opens or makes the store. `writer`: a thread of its own, where every write and sync happens.
+  /// Opens or makes the store, and raises an older one to the newest format. `writer`: a thread of
+  /// its own, where every write and sync happens.
   /// Refused, with nothing changed on the disk: kUnsupportedVersion, something newer wrote it;
   /// kFailedPrecondition, it belongs to another disk, or files with an only copy are missing;
   /// kDiskFull, there is no space to open it.
@@ -45,9 +46,6 @@ class RocksLogStore final : public LogStore {
 
   /// For a store from OpenOn, once. `executor` stops before the store is destroyed.
   void ReclaimSegmentsOn(Executor& executor);
-  /// Raises RocksOptions::format while the store runs: for all writes that are submitted after this
-  /// call. There is no way back. Any thread.
-  void UpgradeFormat(uint32_t format);
 
   Result<std::vector<GroupState>> Load() override;
   bool may_have_lost_groups() const override;

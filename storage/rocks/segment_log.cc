@@ -78,6 +78,23 @@ rocksdb::Status SegmentLog::WriteAndSync(rocksdb::WriteBatch* batch, DiskSpace& 
   return ApplyRows(db_, frames_.position(), batch);
 }
 
+Result<LogPosition> BeginSegments(const RocksDb& db, uint64_t synced, rocksdb::WriteBatch* batch) {
+  // Frame numbers go on from the sequence number after this write, so the mark shows its loss. They
+  // also begin beyond the mark, so a loss that `batch` records is not found again.
+  constexpr uint32_t kPositionRows = 3;  // one in each family
+  const uint64_t sequence = db.db->GetLatestSequenceNumber() + batch->Count() + kPositionRows;
+  TRY_ASSIGN(const LogPosition start,
+             StartNewSegment(*db.segments, {.frame = std::max(sequence, synced + 1)}));
+  db.PutPosition(start, batch);
+  ReachCrashPoint(kCrashBeforeBegin);
+  // Through the write-ahead log: a flush may leave a family out (see PutPosition), and a store with
+  // the new format and without a position would be taken for damaged.
+  const rocksdb::Status status = db.WriteSynced(batch);
+  if (!status.ok()) return ToError(status, "begin the segment log");
+  ReachCrashPoint(kCrashAfterBegin);
+  return start;
+}
+
 Result<Replayed> ReplaySegments(const RocksDb& db, uint64_t synced, DiskSpace& space) {
   constexpr size_t kRoomStep = 1 << 20;  // a start has made sure of a few of these
   TRY_ASSIGN(const Positions positions, ReadPositions(db));
@@ -124,6 +141,7 @@ Result<LogPosition> ResumeSegments(const RocksDb& db, LogPosition end, uint64_t 
   TRY_ASSIGN(const LogPosition start, StartNewSegment(*db.segments, end));
   const rocksdb::Status status = ApplyRows(db, start, batch);
   if (!status.ok()) return ToError(status, "note where the log goes on");
+  ReachCrashPoint(kCrashInResume);
   TRY(FlushRows(db));
   ReachCrashPoint(kCrashAfterResume);
   return start;

@@ -1,4 +1,4 @@
-// SegmentLog: how a store of format 2 makes a batch durable. Payloads and rows go into one frame of
+// SegmentLog: how the store makes a batch durable. Payloads and rows go into one frame of
 // the segment log; then the database gets the rows, without a log of its own; those of small frames
 // with a delay (db/deferred_rows.h). So every row that the database shows is durable. Owned by the
 // log syncer.
@@ -45,6 +45,10 @@ class SegmentLog {
 };
 
 // ---- opening; a crash at any step leaves what the next start needs to do the same again ----
+
+/// Creates the first segment, and makes `batch` durable with the position in it. `synced`: what the
+/// mark says. REQUIRES: the store has no position yet.
+Result<LogPosition> BeginSegments(const RocksDb& db, uint64_t synced, rocksdb::WriteBatch* batch);
 
 /// Brings the database up to date. `synced`: what the mark says. kDiskFull: the rows could not be
 /// flushed; kDataCorrupt: the database and the frames do not fit together.

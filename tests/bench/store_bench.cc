@@ -24,7 +24,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr char kUsage[] = R"(usage: store_bench [--json] [--dir D] [--only PART] [--format 1|2]
+constexpr char kUsage[] = R"(usage: store_bench [--json] [--dir D] [--only PART]
          [--seconds S] [--gb N] [--groups N] [--value-kib N] [--values-per-sync N]
 Each part ends after S seconds (5) or N GB (2), and removes what it wrote:
   steady  all groups keep the same amount, so segments are recycled
@@ -42,7 +42,6 @@ struct Settings {
   int64_t groups = 12;
   int64_t value_bytes = 64 << 10;
   int64_t values_per_sync = 8;
-  uint32_t format = 2;
   std::string dir = "/tmp";
   std::string only;
   bool json = false;
@@ -116,7 +115,6 @@ struct Producer {
 std::unique_ptr<RocksLogStore> OpenStore(const Settings& settings, Executor& writer) {
   RocksOptions options;
   options.path = settings.dir + "/store";
-  options.format = settings.format;
   options.segments.punch_after_us = 2'000'000;  // retention is a matter of seconds here, too
   return RocksLogStore::Open(options, writer).value();
 }
@@ -330,8 +328,6 @@ std::optional<Settings> Parse(int argc, char** argv) {
       settings.value_bytes = count << 10;
     } else if (name == "--values-per-sync" && count > 0) {
       settings.values_per_sync = count;
-    } else if (name == "--format" && (count == 1 || count == 2)) {
-      settings.format = static_cast<uint32_t>(count);
     } else {
       return std::nullopt;
     }

@@ -217,20 +217,17 @@ void SimDisk::GiveLogBack() {
 namespace {
 
 /// As storage/rocks/db/rocks_db.cc does for a new database.
-Result<RocksOpened> NewDb(std::unique_ptr<rocksdb::DB> db, bool is_new, bool lost_groups) {
+Result<RocksOpened> NewDb(std::unique_ptr<rocksdb::DB> db, bool lost_groups) {
   RocksOpened opened;
   opened.db.path = "simulated";
   opened.db.db = std::move(db);
   opened.db.entries = HandleOf(Family::kEntries);
   opened.db.sparse = HandleOf(Family::kSparse);
   opened.db.meta = HandleOf(Family::kMeta);
-  if (!is_new) return opened;
+  if (!lost_groups) return opened;
   rocksdb::WriteBatch batch;
-  opened.db.PutFormat(storage::kFirstStoreFormat, &batch);
-  if (lost_groups) {
-    batch.Put(opened.db.meta, storage::MetaKey(storage::kStoreRows, storage::MetaTag::kLostGroups),
-              "");
-  }
+  batch.Put(opened.db.meta, storage::MetaKey(storage::kStoreRows, storage::MetaTag::kLostGroups),
+            "");
   const rocksdb::Status status = opened.db.WriteSynced(&batch);
   if (!status.ok()) return storage::ToError(status, "start a new store");
   return opened;
@@ -242,7 +239,7 @@ Result<storage::StoreParts> SimDisk::Open(std::vector<Executor*> readers) {
   writes_before_death_ = -1;
   // What a log held that is away is lost only now that another begins in its place.
   if (is_log_away() && !store_.holds_store && observer_ != nullptr) observer_->OnLoss();
-  TRY_ASSIGN(RocksOpened opened, NewDb(std::make_unique<SimDb>(*this), !store_.holds_store, false));
+  TRY_ASSIGN(RocksOpened opened, NewDb(std::make_unique<SimDb>(*this), /*lost_groups=*/false));
   store_.holds_store = true;
   AttachSegments(&opened.db);
   storage::StoreParts parts{
@@ -260,7 +257,7 @@ Result<storage::StoreParts> SimDisk::Open(std::vector<Executor*> readers) {
         store_.rotten.clear();
         store_.meta_rotten = false;
         if (observer_ != nullptr) observer_->OnLoss();
-        TRY_ASSIGN(RocksOpened anew, NewDb(std::make_unique<SimDb>(*this), true, true));
+        TRY_ASSIGN(RocksOpened anew, NewDb(std::make_unique<SimDb>(*this), /*lost_groups=*/true));
         anew.found = storage::Found::kNothing;
         AttachSegments(&anew.db);
         return anew;
@@ -331,7 +328,7 @@ void SimDisk::Apply(rocksdb::WriteBatch* batch) {
     return !table(Family::kEntries).contains(one.first) && !IsHole(*this, one.first);
   });
   store_.sequence += batch->Count();
-  NoticeUpgrade(*batch);
+  NoticeFirstSegment(*batch);
 }
 
 void SimDisk::Put(Family family, std::string_view key, std::string_view value) {

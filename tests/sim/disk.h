@@ -1,7 +1,7 @@
 // SimDisk: what one node keeps, as its disk holds it: the rows of its database, the mark of synced
 // writes, its identity. It outlives every process of the node, loses what was not synced when a
 // crash says so, fills up, fails, hangs and rots. SimDb is RocksDB's interface to it: all that the
-// store uses, on memory. disk_segments.cc adds what store format 2 needs.
+// store uses, on memory. disk_segments.cc adds the segment log.
 #pragma once
 
 #include <array>
@@ -130,7 +130,7 @@ class SimDisk {
   /// What a batch changed, so that it can be taken back.
   struct Undo {
     uint64_t sequence_before = 0;
-    storage::LogPosition position_before;  // in format 2
+    storage::LogPosition position_before;  // of a frame
     struct Row {
       Family family;
       std::string key;
@@ -147,7 +147,7 @@ class SimDisk {
   /// True: this read fails.
   bool TakeReadError(Family family = Family::kDefault);
 
-  // ---- format 2 ----
+  // ---- the segment log ----
   struct Database {
     Tables rows;
     Tables flushed;
@@ -164,7 +164,7 @@ class SimDisk {
   /// At each start, with sizes drawn anew.
   void AttachSegments(storage::RocksDb* db);
   storage::MemSegmentFiles::Fate FateOfFrame();
-  void NoticeUpgrade(const rocksdb::WriteBatch& batch);
+  void NoticeFirstSegment(const rocksdb::WriteBatch& batch);
   void OnFrameSynced(uint64_t segment, uint64_t offset);
   /// Into the disk's tables. `end`: of the frame that the rows are from.
   void TakeFrame(rocksdb::WriteBatch* rows, const storage::LogPosition& end);
@@ -172,7 +172,7 @@ class SimDisk {
   void Flush();
   /// The newest frame, which follows `before`.
   void DamageFrameAfter(const storage::LogPosition& before);
-  /// An entry's row as format 1 has it.
+  /// An entry's row with its payload in place of its extents.
   std::string WithPayload(std::string_view key, std::string_view value) const;
   void CheckDatabase() const;
 
@@ -187,7 +187,7 @@ class SimDisk {
     bool holds_store = false;
     Tables tables;
     std::shared_ptr<storage::MemSegmentFiles> segments;
-    std::optional<Database> database;  // in format 1 it is `tables`
+    std::optional<Database> database;  // until the segment log begins it is `tables`
     uint64_t sequence = 0;
     std::deque<Undo> undo;
     std::string mark;                                 // the bytes of the file

@@ -1,4 +1,4 @@
-// SimDisk in store format 2. The real segment log runs on files in memory, and the database forgets
+// SimDisk's segment log. The real one runs on files in memory, and the database forgets
 // at each start what it had not flushed. The disk's own tables remain the truth: they take each
 // frame once, with its payloads, and whatever the store recovers or reclaims is held against them.
 #include "base/coding.h"
@@ -75,7 +75,7 @@ Fate SimDisk::FateOfFrame() {
   return Fate::kFailed;
 }
 
-void SimDisk::NoticeUpgrade(const rocksdb::WriteBatch& batch) {
+void SimDisk::NoticeFirstSegment(const rocksdb::WriteBatch& batch) {
   if (store_.database || !table(Family::kMeta).contains(MetaKey(kStoreRows, MetaTag::kPosition))) {
     return;
   }
@@ -83,7 +83,6 @@ void SimDisk::NoticeUpgrade(const rocksdb::WriteBatch& batch) {
   ApplyTo(&rows, batch);
   store_.database = Database{rows, rows, {}, PositionIn(rows)};
   store_.undo.clear();
-  reached_.Count(Rare::kStoreUpgraded);
 }
 
 void SimDisk::OnFrameSynced(uint64_t segment, uint64_t offset) {

@@ -156,15 +156,9 @@ bool SimNode::Start() {
   process_ = std::make_unique<Process>();
   Process& process = *process_;
   process.store = std::move(*store);
-  // Half of the processes leave the format as it is, so that format 1 and late upgrades are run
-  // too.
-  const auto upgrade = [this, upgrades = random_.Chance(1, 2)] {
-    if (upgrades && IsUp()) process_->store->UpgradeFormat(server::StoreFormatOf(disk_.identity()));
-  };
   process.identity = std::make_unique<server::SavedIdentity>(
-      disk_.identity(), [this, upgrade](const storage::DataFolderMeta& meta) {
+      disk_.identity(), [this](const storage::DataFolderMeta& meta) {
         disk_.identity() = meta;
-        upgrade();
         return Status();
       });
   process.services =
@@ -174,7 +168,6 @@ bool SimNode::Start() {
                                                   process.services->IdentityForPeers(),
                                                   process.services->sink(), observer_);
   ForAllExecutors([](SimExecutor& executor) { executor.Revive(); });
-  upgrade();
   process.store->ReclaimSegmentsOn(*readers_.back());
   server::NodeServices::Surroundings surroundings{
       .store = *process.store, .network = *process.network, .shards = {}, .base = options_.base};

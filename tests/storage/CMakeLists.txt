@@ -8,26 +8,21 @@ jangada_test(storage_tests
     log_store_contract_test.cc log_store_gone_groups_test.cc mem_log_store_test.cc record_batch/blank_test.cc
     record_batch/record_batch_test.cc record_batch/thin_test.cc rocks/compaction_test.cc rocks/damage_test.cc
     rocks/damaged_block_test.cc rocks/database_parity_test.cc rocks/deferred_rows_test.cc rocks/erasure_test.cc
-    rocks/flush_pace_test.cc rocks/frame_mending_test.cc rocks/pace_limiter_test.cc rocks/read_errors_test.cc
+    rocks/flush_pace_test.cc rocks/frame_mending_test.cc rocks/levels_test.cc rocks/pace_limiter_test.cc rocks/read_errors_test.cc
     rocks/rewrite_test.cc rocks/rocks_log_store_test.cc rocks/segment_store_test.cc rocks/synced_mark_test.cc
     rocks/table_rebuild_test.cc rocks/tidying_test.cc rocks/version_check_test.cc segments/direct_read_buffer_test.cc
     segments/frames_test.cc segments/page_cache_window_test.cc segments/read_ahead_test.cc
   LIBS jangada_cleaner jangada_data_folder jangada_mem_log_store jangada_record_batch jangada_storage rocksdb
-  SLOW *BitFlips.* *DamagedEntry.* *DatabaseWithParity.* *Erasure*.* *FramesAfterACrash.* *ReadErrors.* *Rewrite.*
+  SLOW *BitFlips.* *DamagedEntry.* *DatabaseWithParity.* DynamicLevels.* *Erasure*.* *FramesAfterACrash.* *ReadErrors.* *Rewrite.*
     *RocksDamage.* *RocksLogStore.* *SegmentStore.* SpanningBlock.* *TableRebuild.* *Tidying.* *WrongRow.*)
 
 # Each of these two has a main function of its own.
 jangada_test(rocks_crash_test SOURCES rocks/crash_test.cc LIBS jangada_storage jangada_record_batch LABELS slow)
 jangada_test(store_crash_loop_test SOURCES rocks/store_crash_loop_test.cc LIBS jangada_storage jangada_record_batch LABELS slow)
 
-# Once more in format 1, which a cluster writes until its upgrade is finalized.
-string(JOIN : format1_suites
-  *BitFlips.* *BothStores.* DamageRow.* *DamagedEntry.* EntryRow.* GapContract/* LogStoreContract/* LogStoreDiskContract/*
-  LogStoreOfGoneGroups/* ManifestCheck.* *ReadErrors.* RocksDamage.* RocksDeathTest.* RocksKnown.* StoreIsIn.* StoreOfADisk.*
-  SyncedMarkTest.* *WrongRow.*)
-set(not_in_format1 */0.*:*OnceItRefuses*:*NoLongerAnswers)  # type 0 of each typed suite is the store in memory
-set(in_format1 LABELS extended PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1)
-jangada_test_cases(storage_tests storage_tests.format1 ${format1_suites}-${not_in_format1} ${in_format1})
-jangada_test_cases(rocks_crash_test rocks_crash_test.format1 *-${not_in_format1} ${in_format1})
+# For rocks/kept_stores.h.
+foreach(program storage_tests store_crash_loop_test)
+  target_compile_definitions(${program} PRIVATE CMAKE_PROGRAM="${CMAKE_COMMAND}" KEPT_STORES="${CMAKE_CURRENT_SOURCE_DIR}/rocks/kept")
+endforeach()
 
 add_subdirectory(objects)

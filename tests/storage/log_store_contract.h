@@ -64,7 +64,6 @@ class RocksSubject final : public Subject {
     writer_ = std::make_unique<ThreadExecutor>("writer");
     RocksOptions options;
     options.path = folder_ / "store";
-    options.format = TestedFormat();
     // So that short logs lie in segments too, and their space is reclaimed while a test runs.
     options.segments = {.segment_bytes = 64 << 10,
                         .min_run_bytes = 400,

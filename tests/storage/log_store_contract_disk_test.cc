@@ -56,7 +56,6 @@ class RocksOnDisk final : public DiskSubject {
     writer_ = std::make_unique<ThreadExecutor>("writer");
     RocksOptions options;
     options.path = disk_.path() / "store";
-    options.format = TestedFormat();
     store_ = RocksLogStore::Open(options, *writer_).value();
   }
   void Stop() {

@@ -230,14 +230,11 @@ TEST_P(BothStores, HoldTheSameLog) {
     if (step % 40 == 39) {
       const std::optional<int64_t> bytes = real_.store().LogBytes(kGroup);
       real_.Restart();
-      ASSERT_TRUE(TestedFormat() < 5 || real_.store().LogBytes(kGroup) == bytes);
+      ASSERT_TRUE(real_.store().LogBytes(kGroup) == bytes);
     }
     log = model().Read(kGroup, {first_, kEnd}).value();
     ASSERT_TRUE(real().Read(kGroup, {first_, kEnd}).value() == log);
-    // Older formats keep no count of thinned entries.
-    if (TestedFormat() >= 5) {
-      ASSERT_NO_FATAL_FAILURE(ExpectSparseRowsFit(log));
-    }
+    ASSERT_NO_FATAL_FAILURE(ExpectSparseRowsFit(log));
     ASSERT_NO_FATAL_FAILURE(ExpectSameSearches());
   }
   EXPECT_EQ(real().Verify(kGroup)->damaged, 0U);

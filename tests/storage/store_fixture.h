@@ -4,7 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <future>
 #include <string>
 #include <utility>
@@ -19,12 +18,6 @@ namespace jangada::storage {
 inline constexpr GroupId kGroup{7};
 inline constexpr GroupId kOther{8};
 inline constexpr int64_t kMiB = 1 << 20;
-
-/// The format of the real store in this run of a test: the newest, or JANGADA_STORE_FORMAT.
-inline uint32_t TestedFormat() {
-  const char* const format = std::getenv("JANGADA_STORE_FORMAT");
-  return format == nullptr ? 5 : static_cast<uint32_t>(std::atoi(format));
-}
 
 /// `text` as many whole times as it takes to fill `bytes`. Tests are compiled without optimisation,
 /// where appending it once for each time would take most of their run.

@@ -1,6 +1,5 @@
 #include "server/node/identity/saved_identity.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,10 +18,6 @@ Status CheckFeatureLevel(const storage::DataFolderMeta& meta) {
                "data_dir belongs to a cluster that uses feature level " +
                    std::to_string(meta.feature_level) + ", and this program knows levels up to " +
                    std::to_string(kNewestFeatureLevel) + "; start a newer jangada-server on it"};
-}
-
-uint32_t StoreFormatOf(const storage::DataFolderMeta& meta) {
-  return FeaturesOf(std::max(meta.feature_level, kFirstFeatureLevel)).store_format;
 }
 
 SavedIdentity::SavedIdentity(storage::DataFolder& folder)

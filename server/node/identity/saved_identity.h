@@ -13,9 +13,6 @@ namespace jangada::server {
 /// kUnsupportedVersion: the folder is of a cluster whose feature level this program does not know.
 Status CheckFeatureLevel(const storage::DataFolderMeta& meta);
 
-/// The format that the folder's feature level allows its log store. REQUIRES: CheckFeatureLevel.
-uint32_t StoreFormatOf(const storage::DataFolderMeta& meta);
-
 class SavedIdentity final : public IdentityStore {
  public:
   /// Replaces what the folder says, synced before it returns.

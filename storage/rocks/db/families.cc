@@ -15,11 +15,6 @@
 namespace jangada::storage {
 namespace {
 
-// In format 1, values from this size on live in blob files: compaction moves their keys only.
-// RocksDB's default, which writes each value three times and more, took six times the CPU of a
-// plain file. Beside a segment log only small values are left, and blob files would cost more than
-// they save: each flush adds one, and none can be erased in part.
-constexpr uint64_t kMinBlobSize = 512;
 constexpr int kWaitingTables = 8;
 constexpr uint64_t kSmallLevelsInStep = 8;
 
@@ -67,8 +62,7 @@ class PositionKeyOnly final : public rocksdb::SliceTransform {
 
 }  // namespace
 
-std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options,
-                                                      bool has_segments) {
+std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
   table.cache_index_and_filter_blocks = true;
@@ -82,6 +76,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& option
   small.max_write_buffer_number = kWriteBuffers;
   small.level0_file_num_compaction_trigger =
       IsOnSmallDisk(options) ? kWaitingTables - 2 : kWaitingTables;
+  // RocksDB's default depends on its version. A database that was written with dynamic levels needs
+  // them: else no deletion would ever be compacted down to its old rows in the last level.
+  small.level_compaction_dynamic_level_bytes = true;
   small.max_bytes_for_level_base = options.compaction_step_bytes / kSmallLevelsInStep;
   small.target_file_size_base = small.max_bytes_for_level_base / 4;
   small.memtable_insert_with_hint_prefix_extractor = std::make_shared<PositionKeyOnly>();
@@ -100,10 +97,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& option
     entries.level0_stop_writes_trigger = 2 * kWaitingTables;
   }
   entries.disable_auto_compactions = true;  // SpaceReclaimer allows them where there is room
-  entries.enable_blob_files = !has_segments;
-  entries.min_blob_size = kMinBlobSize;
-  entries.enable_blob_garbage_collection =
-      false;  // it copies by age; SpaceReclaimer asks by garbage
+  // Blob files are left from format 1. RocksDB would empty them by age; SpaceReclaimer does so by
+  // their garbage.
+  entries.enable_blob_garbage_collection = false;
 
   return {{rocksdb::kDefaultColumnFamilyName, small},
           {kEntriesFamily, entries},

@@ -16,8 +16,7 @@ inline constexpr char kMetaFamily[] = "meta";
 /// more, and then rewrites the whole next level.
 inline constexpr size_t kTablesToMerge = 4;
 
-/// The default family, `entries`, `sparse` and `meta`. `has_segments`: large payloads lie outside.
-std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options,
-                                                      bool has_segments);
+/// The default family, `entries`, `sparse` and `meta`.
+std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options);
 
 }  // namespace jangada::storage

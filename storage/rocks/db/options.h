@@ -21,8 +21,6 @@ inline constexpr uint32_t kTableFormatVersion = 5;
 
 struct RocksOptions {
   std::string path;  // a folder of the store's own; made if absent
-  /// A store of an older format is upgraded to this one; one of a newer format keeps its own.
-  uint32_t format = 3;
   SegmentOptions segments;
   /// Below this much free space no produce is accepted. 0: the smaller of 1 GiB and 5 % of the
   /// disk.

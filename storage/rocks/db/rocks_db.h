@@ -31,7 +31,7 @@ struct RocksDb {
   rocksdb::ColumnFamilyHandle* entries = nullptr;
   rocksdb::ColumnFamilyHandle* sparse = nullptr;
   rocksdb::ColumnFamilyHandle* meta = nullptr;
-  /// In the database's folder, so that both are moved aside in one step. Format 1 has no files.
+  /// In the database's folder, so that both are moved aside in one step.
   std::shared_ptr<SegmentFiles> segments;
   SegmentOptions segment_options;
   /// A write met an I/O error. With a RocksDB that cannot close the database then
@@ -53,7 +53,8 @@ struct RocksDb {
   int64_t BufferedBytes() const;
   /// What the row kFormat says; 0: there is none yet. kUnsupportedVersion: an unknown one.
   Result<uint32_t> Format() const;
-  void PutFormat(uint32_t format, rocksdb::WriteBatch* batch) const;
+  /// kNewestStoreFormat. REQUIRES: the store has a position, or gets one in the same batch.
+  void PutFormat(rocksdb::WriteBatch* batch) const;
   /// Each family has its own row. RocksDB 7.8 can leave a family out of an atomic flush
   /// (facebook/rocksdb#11148); replay begins at the oldest, and rows may be applied twice.
   void PutPosition(const LogPosition& position, rocksdb::WriteBatch* batch) const;
@@ -136,8 +137,8 @@ void ClearSuspect(const std::string& path);
 /// name. kUnsupportedVersion or kFailedPrecondition if not; kNotFound: it has none yet.
 Status CheckStoreRows(const RocksDb& db, const RocksOptions& options);
 
-/// Writes the store's own rows where some are missing: it stopped right after it was made, or an
-/// older program made it. REQUIRES: what the store lost is noted.
+/// Writes the id of the disk where it is missing, because an older program made the store.
+/// REQUIRES: what the store lost is noted.
 Status CompleteStoreRows(RocksDb* db, const RocksOptions& options);
 
 /// Whether a failed call says nothing about what is on the disk: it did not answer, and to try

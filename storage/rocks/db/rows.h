@@ -23,17 +23,12 @@
 
 namespace jangada::storage {
 
-/// Everything is in RocksDB. Every store begins so.
+/// Everything is in RocksDB.
 inline constexpr uint32_t kFirstStoreFormat = 1;
-/// The segment log holds the payloads and takes the place of RocksDB's write-ahead log.
+/// From this format on, the segment log holds the payloads and replaces RocksDB's write-ahead log.
 inline constexpr uint32_t kSegmentStoreFormat = 2;
-/// An entry that replaces another may lie in a segment too, so old segments can be emptied.
-inline constexpr uint32_t kRewriteStoreFormat = 3;
-/// Logs may hold markers, and `meta` the aborted transactions.
-inline constexpr uint32_t kTransactionsStoreFormat = 4;
-/// Logs may hold gaps and thinned batches, and `meta` how far they were cleaned.
-inline constexpr uint32_t kCompactionStoreFormat = 5;
-inline constexpr uint32_t kNewestStoreFormat = kCompactionStoreFormat;
+/// The only format that is written. A store of an older one is raised to it while it opens.
+inline constexpr uint32_t kNewestStoreFormat = 5;
 
 /// Rows of the store itself stand behind every group's.
 inline constexpr GroupId kStoreRows{~uint64_t{0}};

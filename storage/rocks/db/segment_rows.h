@@ -57,7 +57,7 @@ Result<SegmentDirectory> ReadDirectory(const RocksDb& db, uint64_t segment);
 /// The segments that have a directory, ascending.
 Result<std::vector<uint64_t>> ListDirectories(const RocksDb& db);
 
-// ---- what the erasure of deleted records remembers; format 3 ----
+// ---- what the erasure of deleted records remembers ----
 
 /// SegmentCensus::Segment::contents() when all else in the segment was last zeroed.
 Result<std::optional<uint64_t>> ReadZeroed(const RocksDb& db, uint64_t segment);

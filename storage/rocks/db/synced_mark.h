@@ -1,8 +1,8 @@
-// SyncedMark: a side file that notes, after each sync of the store, how far it reached (RocksDB's
-// sequence number; in format 2 the frame number, which goes on from it). RocksDB drops everything
-// after a damaged record of its log without a word; a store that opens at less than this mark has
-// lost synced writes. The mark itself is never synced: it is a lower bound, and costs one write
-// into the page cache. Owned by the writer.
+// SyncedMark: a side file that notes, after each sync of the store, how far it reached: the frame
+// number, which goes on from RocksDB's sequence number of the time before the segment log. RocksDB
+// drops everything after a damaged record of its log without a word; a store that opens at less
+// than this mark has lost synced writes. The mark itself is never synced: it is a lower bound, and
+// costs one write into the page cache. Owned by the writer.
 #pragma once
 
 #include <cstdint>

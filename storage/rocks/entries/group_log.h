@@ -71,6 +71,8 @@ struct GroupLog {
   std::shared_ptr<const GroupView> View() const;
 };
 
+using GroupLogs = std::unordered_map<GroupId, GroupLog>;
+
 /// The views of all groups: written by the writer, read by the readers. One of the two places of
 /// the store where threads meet under a mutex (the other is the writer's queue); held for a look-up
 /// only.

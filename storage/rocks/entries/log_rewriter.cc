@@ -53,10 +53,7 @@ std::vector<LogRewriter::Change> LogRewriter::Admit(
 Status LogRewriter::Plan(const std::vector<raft::Entry>& replacements) {
   std::vector<Change> admitted = Admit(replacements);
   if (admitted.empty()) return {};
-  if (format_ >= kCompactionStoreFormat || std::ranges::any_of(admitted, IsGap, &Change::entry)) {
-    TRY(stretches_.emplace(db_, group_, log_)
-            .Load({admitted.front().entry.first_index(), admitted.back().entry.index}));
-  }
+  TRY(stretches_.Load({admitted.front().entry.first_index(), admitted.back().entry.index}));
   for (Change& change : admitted) {
     // A gap that the log held may have carried the plan's last one beyond it.
     if (!changes_.empty() && change.entry.index <= changes_.back().entry.index) continue;
@@ -98,10 +95,10 @@ Status LogRewriter::PlanGap(Change change) {
     return Absorb(planned + 1, offset, &before);
   }
   TRY_ASSIGN(const RowOrHole held, At(first));
-  if (held.row && held.row->is_gap() && stretches_) {
+  if (held.row && held.row->is_gap()) {
     TRY_ASSIGN(const EntryRow whole, DecodeEntry(group_, held.last, rows_.value()));
     const raft::Index begin = whole.entry.first_index();
-    BeginAt(std::max({begin, planned + 1, stretches_->Holding(first).first}), &change.entry);
+    BeginAt(std::max({begin, planned + 1, stretches_.Holding(first).first}), &change.entry);
     // A trimmed front keeps its offsets.
     const bool is_whole = change.entry.first_index() == std::max(begin, view_->first);
     if (is_whole) change.first_offset = whole.first_offset;
@@ -141,8 +138,8 @@ Status LogRewriter::Absorb(raft::Index index, int64_t offset, Change* change) {
 }
 
 Result<int64_t> LogRewriter::OffsetAtHole(raft::Index index) {
-  if (stretches_ && (index == stretches_->Holding(index).first || index == view_->first)) {
-    return stretches_->Holding(index).base_offset;
+  if (index == stretches_.Holding(index).first || index == view_->first) {
+    return stretches_.Holding(index).base_offset;
   }
   if (!changes_.empty() && changes_.back().entry.index + 1 == index) {
     return changes_.back().entry.base_offset + changes_.back().entry.record_count;
@@ -152,7 +149,7 @@ Result<int64_t> LogRewriter::OffsetAtHole(raft::Index index) {
 }
 
 void LogRewriter::NoteReplaced(const EntryRow& row) {
-  if (stretches_) stretches_->Add(row.entry.index, -static_cast<int64_t>(row.size()));
+  stretches_.Add(row.entry.index, -static_cast<int64_t>(row.size()));
   for (const Extent& extent : row.extents) garbage_.segments.insert(extent.segment);
   garbage_.dead.Add({.indices = {row.entry.index, row.entry.index},
                      .entries = 1,
@@ -160,7 +157,7 @@ void LogRewriter::NoteReplaced(const EntryRow& row) {
 }
 
 Status LogRewriter::NoteHole(raft::IndexRange filled, const raft::Entry& by) {
-  if (stretches_) TRY(stretches_->Recount(filled));
+  TRY(stretches_.Recount(filled));
   garbage_.dead.Add({.indices = filled});
   garbage_.has_unknown_segments = true;
   if (filled.last < by.index || by.index == view_->last) return {};
@@ -193,15 +190,13 @@ void LogRewriter::Write(const Placement& placement, rocksdb::WriteBatch* batch) 
       ReachCrashPoint(kCrashInReplace);
       encoder.Replace(entry, placement.ExtentsOf(change.number));
     }
-    if (!stretches_) continue;
-    if (IsGap(entry)) stretches_->Swallow(entry);
-    stretches_->Add(entry.index, static_cast<int64_t>(entry.size()));
+    if (IsGap(entry)) stretches_.Swallow(entry);
+    stretches_.Add(entry.index, static_cast<int64_t>(entry.size()));
     const auto aborted = change.fills_hole ? AbortOf(entry) : std::nullopt;
     if (aborted) aborted_rows.Put(*aborted, batch);
   }
-  if (!stretches_) return;
   const int64_t newest_ms = log_->open.max_timestamp_ms;  // Replace may have raised it
-  garbage_.dead.stretches = stretches_->Write(batch);
+  garbage_.dead.stretches = stretches_.Write(batch);
   log_->open.max_timestamp_ms = newest_ms;
   log_->rewritten.indices = Hull(log_->rewritten.indices, resized_);
   encoder.PutRewritten();

@@ -6,7 +6,6 @@
 #include <rocksdb/write_batch.h>
 
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "storage/rocks/db/key_run.h"
@@ -21,14 +20,13 @@ namespace jangada::storage {
 
 class LogRewriter {
  public:
-  /// `format`: of the store. Below format 5, a write without a gap leaves the sparse rows alone.
-  LogRewriter(const RocksDb& db, GroupId group, GroupLog* log, uint32_t format)
+  LogRewriter(const RocksDb& db, GroupId group, GroupLog* log)
       : db_(db),
         group_(group),
         log_(log),
-        format_(format),
         view_(log->View()),
-        rows_(db, group, log->rewritten.indices) {}
+        rows_(db, group, log->rewritten.indices),
+        stretches_(db, group, log) {}
 
   /// Only reads. Once, before Write.
   Status Plan(const std::vector<raft::Entry>& replacements);
@@ -70,10 +68,9 @@ class LogRewriter {
   const RocksDb& db_;
   const GroupId group_;
   GroupLog* const log_;
-  const uint32_t format_;
   const std::shared_ptr<const GroupView> view_;
   RowCursor rows_;
-  std::optional<StretchWindow> stretches_;  // nullopt: they are left alone
+  StretchWindow stretches_;
 
   std::vector<Change> changes_;
   std::vector<AbortedRows::Offsets> without_markers_;

@@ -21,7 +21,7 @@ class EntryMover {
 
   bool busy() const { return static_cast<bool>(done_); }
   /// `uses`: of all those segments. An entry that is damaged stays where it is, and all that is
-  /// left does when the disk has no space. REQUIRES: !busy(), and the store has format 3.
+  /// left does when the disk has no space. REQUIRES: !busy().
   void Move(std::set<uint64_t> segments, std::vector<SegmentUse> uses, Callback<> done);
 
  private:

@@ -179,7 +179,6 @@ Status SegmentEraser::Zero(const Marked& marked) {
   add_gap(begin, size.length);
   if (!gaps.empty()) TRY(files_.Zero(gaps));
   ReachCrashPoint(kCrashAfterZero);
-  if (context_.writer.format() < kRewriteStoreFormat) return {};
   return NoteZeroed(context_.db, marked.segment, marked.contents);
 }
 

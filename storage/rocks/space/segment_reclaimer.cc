@@ -53,7 +53,6 @@ void SegmentReclaimer::Run() {
 
 Result<bool> SegmentReclaimer::RunRound() {
   const uint64_t sealed_below = context_.writer.sealed_below();
-  if (sealed_below == 0) return false;  // format 1
   if (flushed_below_ == 0) flushed_below_ = sealed_below;
   if (census_.HasGrown()) spares_until_us_ = NowUs() + kSpareUs;
   if (const Status surveyed = census_.Survey(IsShortOfSpace()); !surveyed.ok()) {

@@ -61,7 +61,7 @@ void SegmentTidier::Earn(Segment& segment, uint64_t live_bytes) {
 }
 
 void SegmentTidier::Tidy(bool short_of_space) {
-  if (busy() || context_.writer.format() < kRewriteStoreFormat) return;
+  if (busy()) return;
   const auto can_afford = [&](const Segment& segment, uint64_t live_bytes) {
     return short_of_space || segment.is_scattered ||
            credit_ + EarningOf(segment, live_bytes) >= static_cast<int64_t>(live_bytes);

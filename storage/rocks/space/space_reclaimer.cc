@@ -53,13 +53,17 @@ int64_t RoomToCompact(const rocksdb::ColumnFamilyMetaData& family, int64_t step_
   return std::min(static_cast<int64_t>(family.size), 2 * step_bytes + waiting);
 }
 
+/// The level into which RocksDB compacts level 0. The levels between them are empty.
+int BaseLevel(const RocksDb& db, rocksdb::ColumnFamilyHandle* family) {
+  uint64_t level = 1;
+  db.db->GetIntProperty(family, rocksdb::DB::Properties::kBaseLevel, &level);
+  return static_cast<int>(level);
+}
+
 }  // namespace
 
 SpaceReclaimer::SpaceReclaimer(const SpaceContext& context, const SegmentReclaimer& segments)
-    : context_(context),
-      segments_(segments),
-      eraser_(context, canceled_),
-      makes_blobs_(db_.db->GetOptions(db_.entries).enable_blob_files) {
+    : context_(context), segments_(segments), eraser_(context, canceled_) {
   // Now, or else a full store would ask for records until its first look, and then refuse them.
   rocksdb::ColumnFamilyMetaData family;
   db_.db->GetColumnFamilyMetaData(db_.entries, &family);
@@ -85,7 +89,6 @@ void SpaceReclaimer::Reclaim() {
   const int64_t needed = RoomToCompact(family, db_.compaction_step_bytes);
   space_.SetToCompact(needed);
   AllowCompactions(needed);
-  StopMakingBlobs();
   for (auto* handle : {db_.entries, db_.sparse, db_.meta}) {
     if (may_compact_) MergeSmallTables(handle);
   }
@@ -125,16 +128,12 @@ void SpaceReclaimer::StopCompactions() {
       });
 }
 
-void SpaceReclaimer::StopMakingBlobs() {
-  if (!makes_blobs_ || context_.writer.format() < kSegmentStoreFormat) return;
-  makes_blobs_ = !db_.SetOption(db_.entries, "enable_blob_files", false).ok();
-}
-
 void SpaceReclaimer::MergeSmallTables(rocksdb::ColumnFamilyHandle* handle) {
   rocksdb::ColumnFamilyMetaData family;
   db_.db->GetColumnFamilyMetaData(handle, &family);
   const std::vector<rocksdb::SstFileMetaData>& newest_first = family.levels.at(0).files;
-  const uint64_t rewritten = family.levels.at(0).size + family.levels.at(1).size;
+  const uint64_t rewritten =
+      family.levels.at(0).size + family.levels.at(BaseLevel(db_, handle)).size;
   std::vector<std::string> names;
   uint64_t bytes = 0;
   for (const rocksdb::SstFileMetaData& table : newest_first) {
@@ -163,7 +162,8 @@ void SpaceReclaimer::CompactAtRest(const rocksdb::LevelMetaData& waiting) {
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kNoCompression;
   options.output_file_size_limit = db_.db->GetOptions(db_.entries).target_file_size_base;
-  db_.db->CompactFiles(options, db_.entries, names, /*output_level=*/1).PermitUncheckedError();
+  db_.db->CompactFiles(options, db_.entries, names, BaseLevel(db_, db_.entries))
+      .PermitUncheckedError();
 }
 
 void SpaceReclaimer::DropKeys(int64_t room_for_a_step, int64_t weight) {

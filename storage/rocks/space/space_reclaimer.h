@@ -33,8 +33,6 @@ class SpaceReclaimer {
   void StopCompactions();
   /// Allows RocksDB's own compactions, or stops them. `needed`: what one takes for a while.
   void AllowCompactions(int64_t needed);
-  /// For a store that got its segment log while it ran: see Families.
-  void StopMakingBlobs();
   /// Merges the newest tables among themselves while they are small beside the older ones.
   void MergeSmallTables(rocksdb::ColumnFamilyHandle* handle);
   /// Does a compaction that is nearly due once writes have paused. Else the few rows of another
@@ -67,7 +65,6 @@ class SpaceReclaimer {
   TableEraser eraser_;
   uint64_t waiting_bytes_ = 0;  // in the first level, at the last look
   int64_t resting_looks_ = 0;   // since they changed
-  bool makes_blobs_;
   bool has_stopped_compactions_ = false;
   bool may_compact_ = false;  // RocksDB by itself; not when the store opens
   int full_looks_ = 0;        // in a row that found the disk full

@@ -14,8 +14,7 @@ class BusyStore {
  public:
   static constexpr size_t kSegmentBytes = 256 << 10;
 
-  explicit BusyStore(uint32_t format = 3) {
-    options.format = format;
+  BusyStore() {
     options.min_free_bytes = 1 << 20;
     options.segments = {.segment_bytes = kSegmentBytes,
                         .punch_after_us = 20'000,

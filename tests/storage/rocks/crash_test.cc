@@ -66,8 +66,7 @@ constexpr int kWhileReplacing = 1'000'000;
 /// Likewise: it writes until each log is trimmed, and is killed while it erases what was trimmed.
 constexpr int kWhileErasing = 1'000'001;
 
-int WriteAndErase(RocksOptions options) {
-  options.format = std::max(options.format, 2U);  // only segments are zeroed
+int WriteAndErase(const RocksOptions& options) {
   RunningStore running(options);
   for (raft::Index index = 1; index <= kTrimEvery; ++index) {
     for (uint64_t g = 1; g <= kGroups; ++g) {
@@ -246,7 +245,7 @@ TEST(RocksCrash, AReplacementIsDoneOrNotDone) {
   ExpectAllAcked(folder.path(), acked);  // whose start writes the log out
   const raft::Entry victim = EntryAt(30);
   for (const fs::path& file : FilesUnder(folder.path())) {
-    if (file.extension() != PayloadExtension()) continue;
+    if (file.extension() != ".seg") continue;
     std::ifstream in(file, std::ios::binary);
     const std::string all((std::istreambuf_iterator<char>(in)), {});
     for (size_t at = all.find(victim.payload.view()); at != std::string::npos;

@@ -9,7 +9,7 @@
 #include "storage/rocks/db/rocks_db.h"
 #include "storage/rocks/db/rows.h"
 #include "storage/rocks/db/synced_mark.h"
-#include "tests/storage/rocks/rocks_store_fixture.h"
+#include "tests/storage/rocks/kept_stores.h"
 
 namespace jangada::storage {
 namespace {
@@ -22,8 +22,8 @@ constexpr raft::Term kTerm = 3;
 /// What was acknowledged.
 using Truth = std::map<GroupId, std::vector<raft::Entry>>;
 
-/// Several syncs, several write-outs, small values (in tables) and large ones (in blob files), and
-/// a tail that is only in the write-ahead log.
+/// Several syncs, several write-outs, small values (in tables) and large ones (in segments), and
+/// a tail whose rows are only in frames.
 Truth Fill(const RocksOptions& options, raft::Index entries = 60) {
   Truth truth;
   for (int life = 0; life < 2;
@@ -98,24 +98,20 @@ TEST(RocksDamage, ASoundStoreIsSound) {
   EXPECT_EQ(verdict.untold, "");
 }
 
-/// Flips bits of a copy of one filled store; each file of the kind is hit, at places that the seed
-/// picks.
-class BitFlips : public ::testing::TestWithParam<const char*> {};
-
 bool IsOfKind(const fs::path& file, const std::string& kind) {
   const std::string name = file.filename();
   return name.starts_with(kind) || name.ends_with(kind);
 }
 
-TEST_P(BitFlips, LeadToASoundOrAnHonestStore) {
-  TempFolder master;
-  const Truth truth = Fill(SmallOptions(master.path()));
+/// Flips bits of a copy of one filled store; each file of the kind is hit, at places that the seed
+/// picks.
+void ExpectSoundOrHonestAfterFlips(const TempFolder& master, const Truth& truth, const char* kind) {
   Random random(20'261'122);
   constexpr int kFlipsPerFile = 6;
   int flips = 0;
   int told = 0;
   for (const fs::path& file : FilesUnder(master.path())) {
-    if (!IsOfKind(file, GetParam()) || fs::file_size(file) == 0) continue;
+    if (!IsOfKind(file, kind) || fs::file_size(file) == 0) continue;
     for (int i = 0; i < kFlipsPerFile && flips < 40; ++i, ++flips) {
       TempFolder copy;
       fs::copy(master.path(), copy.path(), fs::copy_options::recursive);
@@ -129,18 +125,35 @@ TEST_P(BitFlips, LeadToASoundOrAnHonestStore) {
     }
   }
   EXPECT_GT(flips, 0) << "the store has no such file: the test tests nothing";
-  RecordProperty("flips", flips);
-  RecordProperty("damage_told", told);
+  ::testing::Test::RecordProperty("flips", flips);
+  ::testing::Test::RecordProperty("damage_told", told);
 }
 
-std::vector<const char*> KindsOfFiles() {
-  if (TestedFormat() == 1) {
-    return {".log", ".sst", ".blob", "MANIFEST", "CURRENT", "IDENTITY", "OPTIONS", "synced"};
-  }
-  return {".seg", ".sst", "MANIFEST", "synced"};
+class BitFlips : public ::testing::TestWithParam<const char*> {};
+
+TEST_P(BitFlips, LeadToASoundOrAnHonestStore) {
+  const TempFolder master;
+  ExpectSoundOrHonestAfterFlips(master, Fill(SmallOptions(master.path())), GetParam());
 }
 
-INSTANTIATE_TEST_SUITE_P(OfEachFile, BitFlips, ::testing::ValuesIn(KindsOfFiles()));
+INSTANTIATE_TEST_SUITE_P(OfEachFile, BitFlips,
+                         ::testing::Values(".seg", ".sst", "MANIFEST", "synced"));
+
+class Format1BitFlips : public BitFlips {};
+
+TEST_P(Format1BitFlips, LeadToASoundOrAnHonestStore) {
+  static_assert(kKeptVote.term == kTerm);
+  const TempFolder master;
+  UnpackKeptStore("format1-killed", SmallOptions(master.path()).path);
+  Truth truth;
+  for (const GroupId group : {GroupId(1), GroupId(2), GroupId(3)})
+    truth[group] = KeptEntries(group);
+  ExpectSoundOrHonestAfterFlips(master, truth, GetParam());
+}
+
+INSTANTIATE_TEST_SUITE_P(OfEachFile, Format1BitFlips,
+                         ::testing::Values(".log", ".sst", ".blob", "MANIFEST", "CURRENT",
+                                           "IDENTITY", "OPTIONS", "synced"));
 
 TEST(RocksDamage, ALostTailOfTheWriteAheadLogMarksEveryGroup) {
   TempFolder folder;
@@ -241,7 +254,7 @@ class DamagedEntry : public ::testing::Test {
   static constexpr GroupId kGroup{7};
   static constexpr raft::Index kBad = 20;
 
-  /// Entries 1..40 written out to blob files, then a bit of entry 20 flipped. Entries after the
+  /// Entries 1..40 in a segment, then a bit of entry 20 flipped. Entries after the
   /// last sparse row are checked at the start, so the log is long enough for 20 to lie before it.
   void Harm(std::optional<Checkpoint> checkpoint, raft::Index trim_below) {
     entries_ = MakeEntries(1, 40, kTerm, 0, 1, 8000);
@@ -342,20 +355,12 @@ TEST_F(DamagedEntry, NearTheEndIsFoundAtTheStart) {
 }
 
 TEST_F(DamagedEntry, ThatHidesTheEndOfItsLogIsCutOffAndMarksTheGroup) {
-  constexpr size_t kValueBytes = 4000;
-  RocksOptions options = SmallOptions(folder_.path());
-  options.format = 1;  // the row is lost with its payload
-  for (int life = 0; life < 2; ++life) {
-    RunningStore running(options);
-    if (life > 0) continue;  // the start writes the log out
-    ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(1, 5, kTerm, 0, 1, kValueBytes)).ok());
-  }
-  for (const fs::path& file : FilesUnder(folder_.path())) {
-    if (file.extension() == ".blob") FlipBit(file, (fs::file_size(file) - kValueBytes / 2) * 8);
-  }
+  const RocksOptions options = SmallOptions(folder_.path());
+  UnpackKeptStore("format1-stopped", options.path);  // the row is lost with its payload
+  FlipInEntry(folder_.path(), KeptEntries(GroupId(1)).back());
   RunningStore running(options);
   const GroupState state = running.store().Load().value().front();
-  EXPECT_EQ(state.last.index, 4U);
+  EXPECT_EQ(state.last.index, kKeptEntries - 1);
   EXPECT_TRUE(state.damaged);
   EXPECT_FALSE(state.forgot_votes);
 }
@@ -372,8 +377,7 @@ TEST_F(DamagedEntry, DoesNotCondemnAnEmptyGroupBehindIt) {
   RunningStore running(SmallOptions(folder_.path()));
   const auto states = running.store().Load().value();
   ASSERT_EQ(states.size(), 2U);
-  EXPECT_EQ(states[0].damaged, TestedFormat() == 1)
-      << "in format 2 its row tells where the log ends";
+  EXPECT_FALSE(states[0].damaged) << "its row tells where the log ends";
   EXPECT_FALSE(states[1].damaged);
 }
 

@@ -1,5 +1,5 @@
-// After an erasure no file of the store holds a byte of a deleted record, in any format.
-#include "tests/storage/rocks/busy_store_fixture.h"
+// After an erasure no file of the store holds a byte of a deleted record.
+#include "tests/storage/rocks/kept_stores.h"
 
 namespace jangada::storage {
 namespace {
@@ -9,11 +9,11 @@ namespace fs = std::filesystem;
 constexpr GroupId kKept{1};
 constexpr GroupId kPurged{2};
 constexpr GroupId kTrimmed{3};
-/// In a table, in a blob file of format 1, and in a segment.
+/// In a table, and in a segment.
 constexpr std::array<size_t, 3> kSizes = {100, 1500, 30'000};
 constexpr raft::Index kEntries = 30;
 
-class Erasure : public ::testing::TestWithParam<uint32_t> {
+class Erasure : public ::testing::Test {
  protected:
   Erasure() { store_.options.segments.punch_after_us = 3'600'000'000; }
 
@@ -47,10 +47,10 @@ class Erasure : public ::testing::TestWithParam<uint32_t> {
     ASSERT_TRUE(erased.ok()) << erased.error();
   }
 
-  BusyStore store_{GetParam()};
+  BusyStore store_;
 };
 
-TEST_P(Erasure, PurgedAndTrimmedRecordsLeaveEveryFileAndAllOthersStay) {
+TEST_F(Erasure, PurgedAndTrimmedRecordsLeaveEveryFileAndAllOthersStay) {
   store_.Start();
   Fill(1, 10);
   store_.Start();  // these are in tables now, the next ones in memory and the newest log
@@ -66,7 +66,7 @@ TEST_P(Erasure, PurgedAndTrimmedRecordsLeaveEveryFileAndAllOthersStay) {
   ExpectHolds(kTrimmed, kEntries / 2 + 1, kEntries, "stays");
 }
 
-TEST_P(Erasure, ARestartForgetsNoDeletionAndALaterOneIsErasedFromTheSameSegments) {
+TEST_F(Erasure, ARestartForgetsNoDeletionAndALaterOneIsErasedFromTheSameSegments) {
   store_.Start();
   Fill(1, kEntries);
   Erase();
@@ -80,13 +80,13 @@ TEST_P(Erasure, ARestartForgetsNoDeletionAndALaterOneIsErasedFromTheSameSegments
   ExpectHolds(kPurged, 1, kEntries, "purged");
 }
 
-TEST_P(Erasure, NeitherSpareFilesNorRecycledOnesKeepWhatTheyHeld) {
+TEST_F(Erasure, NeitherSpareFilesNorRecycledOnesKeepWhatTheyHeld) {
   store_.Start();
   for (raft::Index index = 1; index <= 40; ++index) {
     store_.Append(kPurged, BusyStore::EntryOf(index, 60'000, "purged"));
   }
   ASSERT_TRUE(store_.call().Persist({.group = kPurged, .erase = true}).ok());
-  ASSERT_TRUE(GetParam() == 1 || Eventually([&] { return store_.Files(".spare").size() > 4; }));
+  ASSERT_TRUE(Eventually([&] { return store_.Files(".spare").size() > 4; }));
   for (raft::Index index = 1; index <= kEntries; ++index) {
     store_.Append(kKept, EntryOf(index, "kept"));
   }
@@ -95,7 +95,7 @@ TEST_P(Erasure, NeitherSpareFilesNorRecycledOnesKeepWhatTheyHeld) {
   ExpectHolds(kKept, 1, kEntries, "kept");
 }
 
-TEST_P(Erasure, ATruncatedEndLeavesToo) {
+TEST_F(Erasure, ATruncatedEndLeavesToo) {
   store_.Start();
   Fill(1, kEntries);
   store_.Start();
@@ -104,11 +104,7 @@ TEST_P(Erasure, ATruncatedEndLeavesToo) {
   EXPECT_EQ(Holders("purged"), "");
 }
 
-INSTANTIATE_TEST_SUITE_P(Formats, Erasure, ::testing::Values(1, 2, 3));
-
-class ErasureInFormat3 : public Erasure {};
-
-TEST_P(ErasureInFormat3, TheFormerPayloadOfAReplacedEntryLeaves) {
+TEST_F(Erasure, TheFormerPayloadOfAReplacedEntryLeaves) {
   store_.Start();
   Fill(1, kEntries);
   Erase();
@@ -123,7 +119,7 @@ TEST_P(ErasureInFormat3, TheFormerPayloadOfAReplacedEntryLeaves) {
   ExpectHolds(kPurged, 1, kEntries, "blank");
 }
 
-TEST_P(ErasureInFormat3, SegmentsWithoutDeletionsAreNotWrittenAgain) {
+TEST_F(Erasure, SegmentsWithoutDeletionsAreNotWrittenAgain) {
   const auto write_times = [this] {
     std::vector<fs::file_time_type> times;
     for (const fs::path& file : store_.Files(".seg")) times.push_back(fs::last_write_time(file));
@@ -139,21 +135,21 @@ TEST_P(ErasureInFormat3, SegmentsWithoutDeletionsAreNotWrittenAgain) {
   EXPECT_TRUE(write_times() == before);
 }
 
-TEST_P(ErasureInFormat3, BlobFilesOfFormat1AreEmptied) {
-  store_.options.format = 1;
-  store_.Start();
-  Fill(1, kEntries);
-  store_.options.format = 3;
-  store_.Start();
-  store_.Start();
-  ASSERT_FALSE(store_.Files(".blob").empty());
-  ASSERT_TRUE(store_.call().Persist({.group = kPurged, .erase = true}).ok());
-  Erase();
-  EXPECT_EQ(Holders("purged"), "");
-  ExpectHolds(kKept, 1, kEntries, "kept");
+TEST_F(Erasure, BlobFilesOfFormat1AreEmptied) {
+  constexpr GroupId kThird{3};
+  for (const char* name : {"format1-stopped", "format1-killed"}) {
+    SCOPED_TRACE(name);
+    UnpackKeptStore(name, store_.options.path);
+    store_.Start();
+    ASSERT_NE(Holders(KeptText(kThird)).find(".blob"), std::string::npos);
+    ASSERT_TRUE(store_.call().Persist({.group = kThird, .erase = true}).ok());
+    Erase();
+    EXPECT_EQ(Holders(KeptText(kThird)), "");
+    EXPECT_TRUE(store_.call().Read(kKept, {1, kKeptEntries}).value() == KeptEntries(kKept));
+    store_.Stop();
+    fs::remove_all(store_.options.path);
+  }
 }
-
-INSTANTIATE_TEST_SUITE_P(Newest, ErasureInFormat3, ::testing::Values(3));
 
 }  // namespace
 }  // namespace jangada::storage

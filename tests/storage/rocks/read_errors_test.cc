@@ -138,7 +138,7 @@ class Opened {
   Result<std::unique_ptr<RocksLogStore>> store_;
 };
 
-/// A log in blob files and tables, with a tail that is only in the write-ahead log.
+/// A log in segments and tables, with a tail whose rows are only in frames.
 class ReadErrors : public ::testing::Test {
  protected:
   ReadErrors()

@@ -4,7 +4,7 @@
 #include "storage/record_batch/marker.h"
 #include "storage/rocks/db/rocks_db.h"
 #include "storage/rocks/db/rows.h"
-#include "tests/storage/rocks/busy_store_fixture.h"
+#include "tests/storage/rocks/kept_stores.h"
 
 namespace jangada::storage {
 namespace {
@@ -71,7 +71,7 @@ class Rewrite : public ::testing::Test {
     return rows;
   }
 
-  BusyStore store_{kCompactionStoreFormat};
+  BusyStore store_;
 };
 
 TEST_F(Rewrite, TenTimesTheUpdatesBesideAColdKeyLeaveNoMoreRows) {
@@ -181,19 +181,15 @@ TEST_F(Rewrite, AReadThatRacesWithItAndWithTheSweepFindsNoDamage) {
   EXPECT_EQ(store_.store().damage().totals().found, 0U);
 }
 
-TEST_F(Rewrite, AStoreOfFormat4TakesGapsAndKeepsThemWhenItIsUpgraded) {
-  store_.options.format = kTransactionsStoreFormat;
-  store_.Start();
-  Fill(1, 50, 8000, "x");
-  Replace({GapOf(2, 49)});
-  store_.Append(kCompacted, GapOf(51, 90));
-  const Entries log = All();
-  ASSERT_EQ(log.size(), 4U);
-  store_.store().UpgradeFormat(kCompactionStoreFormat);
-  store_.call().Reload(kCompacted).value();
-  store_.Start();
-  EXPECT_TRUE(All() == log);
-  EXPECT_EQ(store_.store().LogBytes(kCompacted), BytesOf(log));
+TEST_F(Rewrite, AStoreOfFormat4KeepsItsGapsWhenItIsUpgraded) {
+  UnpackKeptStore("format4-gaps", store_.options.path);
+  const Entries log = {BusyStore::EntryOf(1, 8000), GapOf(2, 49), BusyStore::EntryOf(50, 8000),
+                       GapOf(51, 90)};
+  for (int start = 0; start < 2; ++start) {
+    store_.Start();
+    EXPECT_TRUE(store_.call().Read(GroupId(1), {1, kLogEnd}).value() == log);
+    EXPECT_EQ(store_.store().LogBytes(GroupId(1)), BytesOf(log));
+  }
 }
 
 enum class Harm : uint8_t { kRowIsLost, kRowIsGarbage, kBlockIsDamaged, kTableIsRebuilt };

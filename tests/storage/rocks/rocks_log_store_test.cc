@@ -7,7 +7,7 @@
 
 #include "storage/rocks/db/rocks_db.h"
 #include "tests/storage/manual_executor.h"
-#include "tests/storage/rocks/rocks_store_fixture.h"
+#include "tests/storage/rocks/kept_stores.h"
 
 namespace jangada::storage {
 namespace {
@@ -75,9 +75,10 @@ class RocksLogStoreOrder : public testing::Test {
   RocksLogStoreOrder() {
     RocksOptions options;
     options.path = folder_.path() / "store";
-    options.format = 1;  // format 2 also splits large writes: segment_store_test.cc
     store_ = RocksLogStore::Open(options, writer_).value();
-    for (uint64_t group = 1; group <= 9; ++group) Append(group, 1, 10);
+    // Large, so that the groups count as bulk loads. Else large writes would be split, as in
+    // segment_store_test.cc.
+    for (uint64_t group = 1; group <= 9; ++group) Append(group, 1, 20'000);
     RunAll();
     answered_.clear();
   }
@@ -150,7 +151,7 @@ TEST_F(RocksLogStoreOrder, TheAppendsOfAChainThatWaitTogetherAreOneWrite) {
 }
 
 TEST_F(RocksLogStoreOrder, ALargeWriteGivesWayToOneSyncOfSmallOnes) {
-  Append(1, 2, 5 << 20);
+  Append(1, 2, 3 << 20);
   Append(1, 3, 10);
   Append(2, 2, 10);
   EXPECT_EQ(RunRound(), (Answers{"2:2"}));
@@ -168,19 +169,14 @@ TEST_F(RocksLogStoreOrder, AFullSyncTakesNothingOfAGroupWhoseEarlierWriteMustWai
   EXPECT_EQ(RunRound(), (Answers{"2:2", "2:3"}));
 }
 
-TEST(RocksLogStore, TheRoomOfATrimmedLogReturnsThoughNothingIsWrittenAnyMore) {
+TEST(RocksLogStore, TheRoomOfTrimmedBlobFilesReturnsThoughNothingIsWrittenAnyMore) {
   TempFolder folder;
   RocksOptions options;
   options.path = folder.path() / "store";
   options.write_buffer_bytes = 4 << 20;
-  options.format = 1;  // of blob files
+  UnpackKeptStore("format1-large", options.path);
   RunningStore running(options);
   constexpr raft::Index kLast = 288;  // of a MiB each
-  for (raft::Index i = 1; i <= kLast; ++i) {
-    ASSERT_TRUE(running.call()
-                    .Append(kGroup, MakeEntries(i, i, 1, static_cast<int64_t>(i) - 1, 1, 1 << 20))
-                    .ok());
-  }
   EXPECT_GT(BytesUnder(folder.path() / "store/db"), 250 << 20);
   GroupWrite write{kGroup};
   write.checkpoint = CheckpointAt({kLast, 1}, kLast);
@@ -233,16 +229,7 @@ TEST(RocksLogStore, ReadsThatRaceWithTrimsAndTruncationsNeverCryDamage) {
 TEST(RocksLogStore, ALostVoteIsNoticedByTheFirstProgramThatNamesTheDisk) {
   const TempFolder folder;
   RocksOptions options = SmallOptions(folder.path());
-  options.format = 1;
-  {
-    RunningStore running(options);  // as a program that wrote no name
-    GroupWrite write;
-    write.group = GroupId(1);
-    write.hard_state = raft::HardState{1, NodeId(1)};
-    ASSERT_TRUE(running.call().Persist(write).ok());
-    write.hard_state = raft::HardState{2, NodeId(2)};
-    ASSERT_TRUE(running.call().Persist(write).ok());
-  }
+  UnpackKeptStore("format1-killed", options.path);
   for (const std::filesystem::path& file : FilesUnder(folder.path())) {
     if (file.extension() == ".log" && std::filesystem::file_size(file) > 0) {
       FlipBit(file, 8 * (std::filesystem::file_size(file) - 1));  // the newest vote
@@ -252,8 +239,8 @@ TEST(RocksLogStore, ALostVoteIsNoticedByTheFirstProgramThatNamesTheDisk) {
   options.disk_id = Uuid::Make(random);
   RunningStore running(options);
   const auto states = running.store().Load().value();
-  ASSERT_EQ(states.size(), 1U);
-  EXPECT_TRUE(states[0].damaged && states[0].forgot_votes);
+  ASSERT_EQ(states.size(), 3U);
+  for (const GroupState& state : states) EXPECT_TRUE(state.damaged && state.forgot_votes);
 }
 
 }  // namespace

@@ -63,7 +63,6 @@ inline RocksOptions SmallOptions(const std::filesystem::path& folder) {
   options.path = folder / "store";
   options.write_buffer_bytes = 256 << 10;  // so that a short test fills every kind of file
   options.reader_threads = 1;
-  options.format = TestedFormat();
   options.segments.min_run_bytes = 1024;
   options.segments.reclaim_every_us =
       3'600'000'000;  // no flush at a moment that a test cannot know
@@ -88,14 +87,11 @@ inline std::vector<std::filesystem::path> FilesUnder(const std::filesystem::path
   return files;
 }
 
-/// The kind of file that large payloads lie in after a restart.
-inline const char* PayloadExtension() { return TestedFormat() == 1 ? ".blob" : ".seg"; }
-
 /// Cuts the file that holds the newest writes to a part of its contents.
 inline void CutNewestLog(const std::filesystem::path& folder, size_t percent) {
   std::filesystem::path newest;
   for (const std::filesystem::path& file : FilesUnder(folder)) {
-    const bool is_log = file.extension() == (TestedFormat() == 1 ? ".log" : ".seg");
+    const bool is_log = file.extension() == ".seg";
     if (is_log && std::filesystem::file_size(file) > 0) newest = file;
   }
   ASSERT_FALSE(newest.empty());
@@ -117,7 +113,8 @@ inline void FlipBit(const std::filesystem::path& path, uint64_t bit) {
 inline void FlipInEntry(const std::filesystem::path& folder, const raft::Entry& entry) {
   const std::string needle(entry.payload.view().substr(61));
   for (const std::filesystem::path& file : FilesUnder(folder)) {
-    if (file.extension() != PayloadExtension() && file.extension() != ".sst") continue;
+    if (file.extension() != ".seg" && file.extension() != ".sst" && file.extension() != ".blob")
+      continue;
     std::ifstream in(file, std::ios::binary);
     const std::string all((std::istreambuf_iterator<char>(in)), {});
     if (const size_t at = all.find(needle); at != std::string::npos) {

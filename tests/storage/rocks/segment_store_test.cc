@@ -1,4 +1,4 @@
-// The store in format 2 on real files: what it writes, how space returns, the upgrade, and damage
+// The segment log on real files: what the store writes, how space returns, the upgrade, and damage
 // that only segments can have.
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -11,7 +11,7 @@
 #include "storage/rocks/db/rows.h"
 #include "tests/own_file_system.h"
 #include "tests/storage/manual_executor.h"
-#include "tests/storage/rocks/rocks_store_fixture.h"
+#include "tests/storage/rocks/kept_stores.h"
 
 namespace jangada::storage {
 namespace {
@@ -32,7 +32,6 @@ std::vector<raft::Entry> SegmentEntries(raft::Index first, raft::Index last, raf
 class SegmentStore : public ::testing::Test {
  protected:
   SegmentStore() {
-    options_.format = 2;
     options_.min_free_bytes = 1 << 20;
     options_.segments = {
         .segment_bytes = kSegmentBytes, .punch_after_us = 0, .reclaim_every_us = 2000};
@@ -75,6 +74,11 @@ class SegmentStore : public ::testing::Test {
     ASSERT_TRUE(read.ok()) << read.error();
     EXPECT_TRUE(*read == entries);
     EXPECT_FALSE(call().Reload(group)->damaged);
+  }
+
+  uint32_t FormatAfterStop() {
+    Stop();
+    return OpenRocksDb(options_, /*is_new=*/false).value().db.Format().value();
   }
 
   TempFolder folder_;
@@ -158,26 +162,59 @@ TEST_F(SegmentStore, AnErasureAndATruncationFreeTheirSpace) {
   ExpectHolds(kLong, SegmentEntries(3, 30, 2, 5000));
 }
 
-TEST_F(SegmentStore, AnUpgradeLeavesOldEntriesWhereTheyAreAndIsFinal) {
-  options_.format = 1;
+TEST_F(SegmentStore, ANewStoreAndEachOlderOneHaveTheNewestFormatOnceTheyAreOpen) {
+  for (const std::string name :
+       {"", "format1-stopped", "format2-workload", "format3-workload", "format4-workload"}) {
+    if (!name.empty()) UnpackKeptStore(name, options_.path);
+    Start();
+    EXPECT_EQ(FormatAfterStop(), kNewestStoreFormat) << name;
+    fs::remove_all(options_.path);
+  }
+}
+
+TEST_F(SegmentStore, AnUpgradeLeavesOldEntriesWhereTheyAre) {
+  UnpackKeptStore("format1-killed", options_.path);
   Start();
-  Fill({kLong}, 1, 10);
-  EXPECT_FALSE(fs::exists(segments()));
-  running_->store().UpgradeFormat(2);
-  Fill({kLong}, 11, 12);
+  Fill({kLong}, kKeptEntries + 1, kKeptEntries + 2);
   Start();
-  Fill({kLong}, 13, 14);
-  EXPECT_EQ(Allocated() / kEntryBytes, 4);
-  ExpectHolds(kLong, SegmentEntries(1, 14));
+  Fill({kLong}, kKeptEntries + 3, kKeptEntries + 4);
+  ASSERT_TRUE(running_->StopAndFlush().ok());
+  uintmax_t in_segments = 0;
+  for (const fs::path& file : FilesUnder(segments())) in_segments += fs::file_size(file);
+  EXPECT_EQ(in_segments / kEntryBytes, 4U);
+  Start();
+  ExpectHolds(kLong, KeptEntries(kLong));
+  ExpectHolds(kLong, SegmentEntries(kKeptEntries + 1, kKeptEntries + 4));
+  EXPECT_EQ(call().Reload(kLong)->hard_state, kKeptVote);
+}
+
+TEST_F(SegmentStore, AStoreThatCannotBeUpgradedIsRefusedAndStaysWhole) {
+  UnpackKeptStore("format1-killed", options_.path);
+  static fs::path in_the_way;
+  in_the_way = segments();
+  crash_hook = [](std::string_view point) {
+    if (point == kCrashAfterOpen) std::ofstream{in_the_way};
+  };
+  ThreadExecutor writer("writer");
+  const auto refused = RocksLogStore::Open(options_, writer);
+  crash_hook = nullptr;
+  ASSERT_FALSE(refused.ok());
+  EXPECT_EQ(refused.error().code, ErrorCode::kIoError);
+  fs::remove(segments());
+  EXPECT_EQ(FormatAfterStop(), kFirstStoreFormat);
+  Start();
+  ExpectHolds(kLong, KeptEntries(kLong));
 }
 
 TEST_F(SegmentStore, TheLossOfTheWriteThatUpgradedItIsNoticed) {
   options_.segments.reclaim_every_us = kNeverUs;
+  UnpackKeptStore("format1-stopped", options_.path);
   Start();
-  Fill({kLong}, 1, 1);
+  Fill({kLong}, kKeptEntries + 1, kKeptEntries + 1);
   Stop();
   for (const fs::path& file : FilesUnder(folder_.path())) {
-    if (file.extension() == ".log") fs::resize_file(file, fs::file_size(file) - 1);
+    const bool is_written = file.extension() == ".log" && fs::file_size(file) > 0;
+    if (is_written) fs::resize_file(file, fs::file_size(file) - 1);
   }
   Start();
   EXPECT_TRUE(running_->store().may_have_lost_groups());

@@ -10,12 +10,13 @@
 
 #include <array>
 #include <map>
+#include <span>
 #include <thread>
 
 #include "storage/disk/crash_points.h"
 #include "tests/own_file_system.h"
 #include "tests/storage/rocks/crash_workload.h"
-#include "tests/storage/rocks/rocks_store_fixture.h"
+#include "tests/storage/rocks/kept_stores.h"
 
 namespace jangada::storage {
 namespace {
@@ -23,18 +24,18 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kGroups = 5;
-constexpr uint32_t kFormat = 5;
 constexpr int kLivesOfAStore = 25;
 constexpr unsigned kLifeSeconds = 120;
-constexpr std::array kUpgradePoints = {kCrashBeforeUpgrade, kCrashAfterNewSegment, kCrashBeforeSync,
-                                       kCrashAfterSync, kCrashAfterMark};
+/// Of a store that is new or has format 1.
+constexpr std::array kBeginningPoints = {kCrashAfterOpen, kCrashAfterNewSegment, kCrashBeforeBegin,
+                                         kCrashAfterBegin};
 constexpr std::array kRunningPoints = {
     kCrashBeforeSync, kCrashAfterFrameWrite, kCrashAfterFrameSync, kCrashAfterSync,
     kCrashAfterMark,  kCrashAfterNewSegment, kCrashBeforeFlush,    kCrashBeforeSweep,
     kCrashAfterPunch, kCrashAfterRetire,     kCrashInReplace,      kCrashAfterMove,
     kCrashAfterZero,  kCrashInRewrite,       kCrashAfterRewrite};
 constexpr std::array kOpeningPoints = {kCrashAfterOpen, kCrashInReplay, kCrashAfterNewSegment,
-                                       kCrashAfterResume};
+                                       kCrashInResume, kCrashAfterResume};
 
 std::map<std::string, int> flags = {{"--kills", 15}, {"--power-losses", 8}, {"--seed", 1}};
 
@@ -47,20 +48,17 @@ struct Ledger {
 struct Life {
   std::string_view point;  // where it kills itself
   int countdown = 1;
-  int max_writes = INT32_MAX;        // then the parent ends it, wherever it is
-  uint32_t upgrades_from = kFormat;  // else it begins so, and `point` counts from the upgrade on
-  bool is_last = false;              // it checks the store, and that all space returns
+  int max_writes = INT32_MAX;  // then the parent ends it, wherever it is
+  bool is_last = false;        // it checks the store, and that all space returns
 };
 
 // ---- the child ----
 
 Life life;
 std::atomic<int> countdown;
-std::atomic<bool> armed;
 
 void CrashHere(std::string_view point) {
-  if (point == kCrashBeforeUpgrade) armed = true;
-  if (armed && point == life.point && --countdown <= 0) ::raise(SIGKILL);
+  if (point == life.point && --countdown <= 0) ::raise(SIGKILL);
 }
 
 class Child {
@@ -82,7 +80,6 @@ class Child {
  private:
   static RocksOptions OptionsIn(const fs::path& folder) {
     RocksOptions options = SmallOptions(folder);
-    options.format = life.upgrades_from;
     options.min_free_bytes = 1 << 20;
     options.segments = {.segment_bytes = 64 << 10,
                         .page_cache_bytes = 1,
@@ -132,7 +129,7 @@ class Child {
     running_.store().Persist(workloads_[i].Next(), shard_, [this, i](const Status& status) {
       if (!status.ok()) ::_exit(1);
       ledger_.acknowledged[i] = workloads_[i].step();
-      if (++ledger_.writes == 40) running_.store().UpgradeFormat(kFormat);
+      ++ledger_.writes;
       Write(i);
     });
   }
@@ -178,7 +175,6 @@ class CrashLoop : public ::testing::Test {
       ::alarm(kLifeSeconds);
       life = plan;
       countdown = plan.countdown;
-      armed = plan.upgrades_from == kFormat;
       crash_hook = CrashHere;
       Child(folder, *ledger_).Run();
     }
@@ -197,6 +193,14 @@ class CrashLoop : public ::testing::Test {
     if (!plan.is_last) ++ends_[ended ? plan.point : "anywhere"];
   }
 
+  /// In place of a new store. On `disk` it is durable, as the original was.
+  void BeginWithKeptStore(const fs::path& folder, uint32_t format, OwnFileSystem* disk = nullptr) {
+    UnpackKeptStore("format" + std::to_string(format) + "-workload", folder / "store");
+    for (std::atomic<int32_t>& step : ledger_->acknowledged) step = kKeptSteps;
+    if (disk == nullptr) return;
+    CHECK(disk->Unmount() && disk->Mount());
+  }
+
   void Finish(const fs::path& folder) {
     ASSERT_NO_FATAL_FAILURE(Live(folder, {.is_last = true}));
     fs::remove_all(folder / "store");
@@ -206,7 +210,7 @@ class CrashLoop : public ::testing::Test {
   Life Draw(bool is_first) {
     const auto one_of = [this](const auto& points) { return points[random_.Below(points.size())]; };
     const auto up_to = [this](uint64_t most) { return static_cast<int>(random_.Between(1, most)); };
-    if (is_first) return {.point = one_of(kUpgradePoints), .upgrades_from = 1};
+    if (is_first) return {.point = one_of(kBeginningPoints)};
     if (random_.Chance(1, 6)) return {.point = one_of(kOpeningPoints), .max_writes = 50};
     if (random_.Chance(1, 2)) return {.max_writes = up_to(300)};
     return {.point = one_of(kRunningPoints), .countdown = up_to(12), .max_writes = 400};
@@ -215,7 +219,9 @@ class CrashLoop : public ::testing::Test {
   void Loop(const fs::path& folder, int crashes, OwnFileSystem* disk) {
     for (int crash = 1; crash <= crashes; ++crash) {
       SCOPED_TRACE("crash " + std::to_string(crash));
-      ASSERT_NO_FATAL_FAILURE(Live(folder, Draw(crash % kLivesOfAStore == 1), disk));
+      const bool is_first = crash % kLivesOfAStore == 1;
+      if (is_first) BeginWithKeptStore(folder, 1, disk);
+      ASSERT_NO_FATAL_FAILURE(Live(folder, Draw(is_first), disk));
       // What a kill leaves in the page cache is recovered, and then the power goes.
       if (disk != nullptr && random_.Chance(1, 4)) {
         ASSERT_NO_FATAL_FAILURE(Live(folder, {.point = kCrashAfterFrameWrite, .countdown = 3}));
@@ -236,17 +242,17 @@ class CrashLoop : public ::testing::Test {
   std::map<std::string_view, int> ends_;
 };
 
-TEST_F(CrashLoop, AKillAtEachStepOfTheUpgradeLosesNothing) {
-  for (const std::string_view point : kUpgradePoints) {
-    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.point = point, .upgrades_from = 1}));
-    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.max_writes = 10}));
-    ASSERT_NO_FATAL_FAILURE(Finish(folder_.path()));
-  }
-  for (const std::string_view point :
-       {kCrashBeforeUpgrade, kCrashAfterFrameWrite, kCrashAfterFrameSync, kCrashAfterMark}) {
-    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.point = point, .upgrades_from = 2}));
-    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.max_writes = 10}));
-    ASSERT_NO_FATAL_FAILURE(Finish(folder_.path()));
+TEST_F(CrashLoop, AKillAtEachStepOfTheFirstStartLosesNothing) {
+  for (uint32_t format = 0; format <= 4; ++format) {  // 0: a new store
+    SCOPED_TRACE("format " + std::to_string(format));
+    using Points = std::span<const std::string_view>;
+    for (const std::string_view point :
+         format <= 1 ? Points(kBeginningPoints) : Points(kOpeningPoints)) {
+      if (format > 0) BeginWithKeptStore(folder_.path(), format);
+      ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.point = point}));
+      ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.max_writes = 10}));
+      ASSERT_NO_FATAL_FAILURE(Finish(folder_.path()));
+    }
   }
 }
 

@@ -35,6 +35,15 @@ uint64_t Age(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept,
   return kept * (kKeptBytes + firehose_per_kept * kFirehoseBytes);
 }
 
+/// Age, with no survivor moved before the next start.
+void AgeUntidily(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept) {
+  const int64_t after_us = std::exchange(store.options.segments.punch_after_us, 3'600'000'000);
+  store.Start();
+  Age(store, kept, firehose_per_kept);
+  store.Start();
+  store.options.segments.punch_after_us = after_us;
+}
+
 void ExpectKept(BusyStore& store, raft::Index first, raft::Index last) {
   const auto read = store.call().Read(kUntouched, {first, last}).value();
   ASSERT_EQ(read.size(), last - first + 1);
@@ -115,15 +124,11 @@ TEST(Tidying, TenTimesTheTrafficCostsNoMoreAtTheSameRetainedSize) {
   }
 }
 
-TEST(Tidying, WhatWasLeftBeforeARestartOrAnUpgradeIsTidiedAfterIt) {
-  BusyStore store(/*format=*/2);
-  store.Start();
-  Age(store, 64, 2);
-  store.Start();
-  ASSERT_TRUE(store.call().EraseDeleted().ok());
-  EXPECT_EQ(store.moved_bytes(), 0U) << "older programs would free what was moved";
+TEST(Tidying, WhatWasLeftBeforeARestartIsTidiedAfterIt) {
+  BusyStore store;
+  AgeUntidily(store, 64, 2);
   EXPECT_GE(store.Files(".seg").size(), 32U);
-  store.store().UpgradeFormat(3);
+  store.Start();
   EXPECT_TRUE(Eventually([&] { return IsTidy(store, 64); }));
   store.Start();
   ExpectKept(store, 1, 64);
@@ -177,14 +182,11 @@ TEST(Tidying, SmallSurvivorsThatPinMostBlocksAreCopiedWithoutCredit) {
 }
 
 TEST(Tidying, ADamagedEntryStaysWhereItIsAndItsNeighboursMove) {
-  BusyStore store(/*format=*/2);
-  store.Start();
-  Age(store, 32, 1);
-  store.Start();
+  BusyStore store;
+  AgeUntidily(store, 32, 1);
   store.Stop();
   const raft::Entry damaged = BusyStore::EntryOf(5, kKeptBytes);
   FlipInEntry(store.options.path, damaged);
-  store.options.format = 3;
   store.Start();
   EXPECT_TRUE(Eventually([&] { return store.Files(".seg").size() <= 5; }));
   EXPECT_EQ(store.call().Read(kUntouched, {5, 5}).error().code, ErrorCode::kDataCorrupt);
@@ -194,13 +196,11 @@ TEST(Tidying, ADamagedEntryStaysWhereItIsAndItsNeighboursMove) {
 }
 
 TEST(Tidying, AMoveNeverBringsBackAPayloadThatWasReplacedMeanwhile) {
-  BusyStore store(/*format=*/2);
-  store.Start();
-  Age(store, 8, 2);
+  BusyStore store;
+  AgeUntidily(store, 8, 2);
   store.Stop();
   ThreadExecutor writer("writer");
   ThreadExecutor shard("shard");
-  store.options.format = 3;
   store.options.segments.punch_after_us = 500'000;
   const auto real = RocksLogStore::Open(store.options, writer).value();
   const raft::Entry replacement = BusyStore::EntryOf(3, kKeptBytes, "new");

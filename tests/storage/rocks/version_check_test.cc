@@ -36,7 +36,7 @@ void WriteAll(const fs::path& path, const std::string& bytes) {
 
 class RocksKnown : public ::testing::Test {
  protected:
-  /// Two lives, so that there are tables, blob files and a tail in the write-ahead log.
+  /// Two lives, so that there are tables, segments and a tail whose rows are only in frames.
   RocksKnown() {
     for (int life = 0; life < 2; ++life) {
       RunningStore running(options());

@@ -1,4 +1,4 @@
-// What a reader of format 2 asks the disk for before it needs it.
+// What a reader of segments asks the disk for before it needs it.
 #include "storage/segments/read_ahead.h"
 
 #include <algorithm>
@@ -17,7 +17,6 @@ constexpr size_t kReadEntryBytes = 10'000;
 TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
   const TempFolder folder;
   RocksOptions options = SmallOptions(folder.path());
-  options.format = 2;
   options.segments = {};
   ASSERT_TRUE(RunningStore(options)
                   .call()
