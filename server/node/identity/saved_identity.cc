@@ -1,5 +1,6 @@
 #include "server/node/identity/saved_identity.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
