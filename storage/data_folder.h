@@ -22,7 +22,7 @@ namespace jangada::storage {
 /// refused.
 struct DataFolderMeta {
   static constexpr uint32_t kFirstFormatVersion = 1;
-  /// Has `feature_level`, and is written only once that is set: older programs refuse it.
+  /// Has `feature_level`. The first version is only read.
   static constexpr uint32_t kFeatureLevelFormatVersion = 2;
   /// Has `restore_name` and `restored_from`, and is written only in a restored folder.
   static constexpr uint32_t kFormatVersion = 3;
