@@ -21,10 +21,6 @@ Status CheckFeatureLevel(const storage::DataFolderMeta& meta) {
                    std::to_string(kNewestFeatureLevel) + "; start a newer jangada-server on it"};
 }
 
-uint32_t StoreFormatOf(const storage::DataFolderMeta& meta) {
-  return FeaturesOf(std::max(meta.feature_level, kFirstFeatureLevel)).store_format;
-}
-
 SavedIdentity::SavedIdentity(storage::DataFolder& folder)
     : SavedIdentity(folder.meta(),
                     [&folder](const storage::DataFolderMeta& meta) { return folder.Save(meta); }) {}
