@@ -8,14 +8,13 @@
 
 #include "base/turn_clock.h"
 #include "server/groups/partition_of_group.h"
-#include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/call/stream_call.h"
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_errors.h"
 #include "server/grpc/groups/group_member.h"
 #include "server/grpc/groups/incremental_member.h"
 #include "server/grpc/intake/expand.h"
-#include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
@@ -28,37 +27,21 @@ constexpr size_t kMaxUnheard = 64;
 /// A message up to this size counts with its call.
 constexpr size_t kSmallBytes = 4 << 10;
 
-class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
-                              public std::enable_shared_from_this<GroupStreamCall> {
+class GroupStreamCall final : public StreamCall {
  public:
   GroupStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
-      : shared_(shared),
-        client_host_(HostOf(context.peer())),
-        intake_(shared, context),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
-
-  void Begin(const std::shared_ptr<GroupStreamCall>& self) {
-    self_ = self;
-    intake_.AdmitStream(v1::GroupMemberRequest::default_instance(),
-                        [self](Admission admission) { self->OnAdmission(std::move(admission)); });
-  }
+      : StreamCall(shared, context), client_host_(HostOf(context.peer())) {}
 
  private:
-  // gRPC's callbacks.
+  void Begin() override { AdmitStream(v1::GroupMemberRequest::default_instance()); }
+  void OnAdmitted() override { Taken(); }
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
-  void OnCancel() override;
-  void OnDone() override {
-    shared_.stopping.Forget(stopping_id_);
-    intake_.Release();
-    self_.reset();
-  }
+  void OnEnding(bool is_disconnected) override;
+  std::optional<grpc::Status> TryConclude() override;
 
-  void OnAdmission(Admission admission);
   void ReadRequest();
   grpc::Status CheckAccess();
-  void Refuse(const grpc::Status& status);
-  void OnTokenEnded();
   void FindEnd();
   void OnFound(const Result<NodeId>& node);
   MemberVoice Voice();
@@ -67,20 +50,12 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   void Taken();
   void ReadOn();
   void WriteOn();
-  void FinishIfOver();
   std::shared_ptr<MemberEnd> end() {
     const std::lock_guard lock(mutex_);
     return end_;
   }
 
-  ServiceContext& shared_;
   const std::string client_host_;
-  Intake intake_;
-  // Both are constant after OnAdmission.
-  Admission admission_;
-  CallScope scope_;
-  std::shared_ptr<GroupStreamCall> self_;
-  uint64_t stopping_id_ = 0;
   grpc::ByteBuffer arrived_;                 // the read's
   grpc::ByteBuffer leaving_;                 // the write's
   AddressShares::Share subscription_share_;  // the reads'
@@ -89,63 +64,25 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   std::string group_;                    // written before there is an end
 
   // Under mutex_.
-  std::mutex mutex_;
   std::shared_ptr<MemberEnd> end_;
   std::deque<v1::GroupMemberResponse> said_;  // the front is being written if writing_
   std::deque<AddressShares::Share> commits_;  // read, ack not written
   bool reading_ = true;                       // a read is under way, or its request is being taken
   bool writing_ = false;
-  bool admitting_ = true;
-  bool finding_ = false;          // FindEnd is at work, and uses the API
-  std::optional<Status> ending_;  // once all is written that was said
-  grpc::Status refusal_;          // unless OK, it takes the place of `ending_`
-  bool gone_ = false;             // nobody hears us any more
-  bool finished_ = false;
 };
 
-void GroupStreamCall::OnAdmission(Admission admission) {
-  admission_ = std::move(admission);
-  scope_.SetCaller(admission_);
-  shared_.meter.Began(admission_.rule());
-  if (admission_.ok()) {
-    stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
-      if (auto call = weak.lock()) call->GiveUp(Stopping());
-    });
-    admission_.WhenTokenEnds([weak = weak_from_this()] {
-      if (auto call = weak.lock()) call->OnTokenEnded();
-    });
-  } else {
-    Refuse(admission_.refusal());
-  }
-  {
-    const std::lock_guard lock(mutex_);
-    admitting_ = false;
-  }
-  Taken();
-  FinishIfOver();
-}
-
-void GroupStreamCall::OnTokenEnded() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (finished_ || ending_) return;
-    refusal_ = admission_.Reauthenticate();
-  }
-  GiveUp({});
-}
-
 void GroupStreamCall::OnReadDone(bool ok) {
-  if (!ok) return GiveUp({});  // it says no more, or its connection broke: who knows
+  if (!ok) return End(grpc::Status::OK);  // it says no more, or its connection broke: who knows
   const TurnClock::GrpcTurn turn;
-  shared_.RunByCost(IsCostlyToRead(arrived_), scope_.turn,
-                    [self = shared_from_this()] { self->ReadRequest(); });
+  shared_.RunByCost(IsCostlyToRead(arrived_), scope_.turn, [self = SharedFrom(this)] {
+    self->WhileOpen([&self] { self->ReadRequest(); });
+  });
 }
 
 void GroupStreamCall::ReadRequest() {
-  if (const std::lock_guard lock(mutex_); finished_) return;  // while it waited for the workers
   const std::shared_ptr<MemberEnd> to = end();
   const grpc::Status expanded = Expand(arrived_, shared_.options.max_message_bytes);
-  if (!expanded.ok()) return Refuse(expanded);
+  if (!expanded.ok()) return End(expanded);
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
   if (!weight.ok()) return GiveUp(weight.error());
   // The token stays at this node.
@@ -159,7 +96,7 @@ void GroupStreamCall::ReadRequest() {
   std::optional share =
       shared_.request_bytes.TryTake(client, *weight > kSmallBytes + token_bytes ? *weight : 0);
   if (!share) return GiveUp(Throttled(shared_, client));
-  if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) return Refuse(allowed);
+  if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) return End(allowed);
   if (to == nullptr) {
     subscription_share_ = *std::move(share);
     return FindEnd();
@@ -184,14 +121,6 @@ grpc::Status GroupStreamCall::CheckAccess() {
   return allowed.ok() ? grpc::Status::OK : StatusOf(allowed.error(), nullptr, shared_.broker);
 }
 
-void GroupStreamCall::Refuse(const grpc::Status& status) {
-  {
-    const std::lock_guard lock(mutex_);
-    refusal_ = status;
-  }
-  GiveUp({});
-}
-
 /// The first message says where to go. Until that is found nothing more is read.
 void GroupStreamCall::FindEnd() {
   if (!read_.has_subscribe()) {
@@ -202,19 +131,12 @@ void GroupStreamCall::FindEnd() {
     return GiveUp(checked);
   }
   group_ = read_.subscribe().group();
-  {
-    const std::lock_guard lock(mutex_);
-    if (gone_ || ending_) return;
-    finding_ = true;
-  }
+  if (const std::lock_guard lock(mutex_); ending_) return;
+  BeginWork();
   shared_.forwarding.FindCoordinator(group_, scope_.WithDeadline(AfterNow(kDefaultCallUs)),
-                                     [self = shared_from_this()](const Result<NodeId>& node) {
+                                     [self = SharedFrom(this)](const Result<NodeId>& node) {
                                        self->OnFound(node);
-                                       {
-                                         const std::lock_guard lock(self->mutex_);
-                                         self->finding_ = false;
-                                       }
-                                       self->FinishIfOver();
+                                       self->EndWork();
                                      });
 }
 
@@ -235,7 +157,7 @@ void GroupStreamCall::OnFound(const Result<NodeId>& node) {
   bool over = false;
   {
     const std::lock_guard lock(mutex_);
-    over = gone_ || ending_;
+    over = ending_.has_value();
     if (!over) end_ = found;
   }
   if (over) return found->Abandon();
@@ -254,11 +176,11 @@ void GroupStreamCall::Taken() {
 
 MemberVoice GroupStreamCall::Voice() {
   return {.send =
-              [weak = weak_from_this()](v1::GroupMemberResponse response) {
+              [weak = std::weak_ptr(SharedFrom(this))](v1::GroupMemberResponse response) {
                 if (auto call = weak.lock()) call->Say(std::move(response));
               },
           .end =
-              [weak = weak_from_this()](const Status& status) {
+              [weak = std::weak_ptr(SharedFrom(this))](const Status& status) {
                 if (auto call = weak.lock()) call->GiveUp(status);
               }};
 }
@@ -266,7 +188,7 @@ MemberVoice GroupStreamCall::Voice() {
 void GroupStreamCall::Say(v1::GroupMemberResponse response) {
   {
     const std::lock_guard lock(mutex_);
-    if (gone_ || ending_) return;
+    if (ending_) return;
     admission_.Hide(v1::GroupMemberRequest::descriptor(), &response);
     said_.push_back(std::move(response));
   }
@@ -275,23 +197,18 @@ void GroupStreamCall::Say(v1::GroupMemberResponse response) {
 
 /// Ends the call with `status`, after what was said before.
 void GroupStreamCall::GiveUp(const Status& status) {
-  std::shared_ptr<MemberEnd> to;
-  {
-    const std::lock_guard lock(mutex_);
-    if (ending_) return;
-    ending_ = status;
-    to = end_;
-  }
-  scope_.cancellation->Cancel();
-  if (to != nullptr) to->Abandon();
-  FinishIfOver();
+  WhileOpen([&] {
+    if (status.ok()) return End(grpc::Status::OK);
+    const TopicPartition shard = OffsetsPartitionOf(group_, shared_.broker);
+    End(StatusOf(status.error(), &shard, shared_.broker));
+  });
 }
 
 void GroupStreamCall::ReadOn() {
   // Begun under the lock: never after the call was finished.
   const std::lock_guard lock(mutex_);
   const bool room = commits_.size() < kMaxCommitsInFlight && said_.size() < kMaxUnheard;
-  if (reading_ || gone_ || ending_ || finished_ || !room) return;
+  if (reading_ || ending_ || !room) return;
   reading_ = true;
   StartRead(&arrived_);
 }
@@ -300,7 +217,7 @@ void GroupStreamCall::WriteOn() {
   const v1::GroupMemberResponse* message = nullptr;
   {
     const std::lock_guard lock(mutex_);
-    if (writing_ || gone_ || finished_ || said_.empty()) return;
+    if (writing_ || disconnected_ || finished_ || said_.empty()) return;
     writing_ = true;
     message = &said_.front();
   }
@@ -309,57 +226,32 @@ void GroupStreamCall::WriteOn() {
 }
 
 void GroupStreamCall::OnWriteDone(bool ok) {
+  if (!ok) OnCancel();
   {
     const std::lock_guard lock(mutex_);
     writing_ = false;
     if (said_.front().has_commit_ack() && !commits_.empty()) commits_.pop_front();
     said_.pop_front();
-    if (!ok) gone_ = true;
   }
   WriteOn();
   ReadOn();
   FinishIfOver();
 }
 
-void GroupStreamCall::OnCancel() {
+void GroupStreamCall::OnEnding(bool /*is_disconnected*/) {
   scope_.cancellation->Cancel();
-  std::shared_ptr<MemberEnd> to;
-  {
-    const std::lock_guard lock(mutex_);
-    gone_ = true;
-    to = end_;
-  }
-  if (to != nullptr) to->Abandon();
-  FinishIfOver();
+  if (const std::shared_ptr<MemberEnd> to = end()) to->Abandon();
 }
 
-void GroupStreamCall::FinishIfOver() {
-  grpc::Status status = grpc::Status::OK;
-  {
-    const std::lock_guard lock(mutex_);
-    if (finished_ || writing_ || finding_ || admitting_ || !(gone_ || (ending_ && said_.empty())))
-      return;
-    finished_ = true;
-    if (gone_) {
-      status = grpc::Status::CANCELLED;
-    } else if (!refusal_.ok()) {
-      status = refusal_;
-    } else if (!ending_->ok()) {
-      const TopicPartition shard = OffsetsPartitionOf(group_, shared_.broker);
-      status = StatusOf(ending_->error(), &shard, shared_.broker);
-    }
-  }
-  shared_.meter.Ended(admission_.rule(), status.error_code());
-  Finish(status);
+std::optional<grpc::Status> GroupStreamCall::TryConclude() {
+  return !writing_ && (disconnected_ || said_.empty()) ? ending_ : std::nullopt;
 }
 
 }  // namespace
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartGroupStream(
     ServiceContext& shared, const grpc::CallbackServerContext& context) {
-  auto call = std::make_shared<GroupStreamCall>(shared, context);
-  call->Begin(call);
-  return call.get();
+  return StreamCall::Start<GroupStreamCall>(shared, context);
 }
 
 TopicPartition OffsetsPartitionOf(const std::string& group, const Broker& broker) {

@@ -12,9 +12,8 @@
 #include "base/turn_clock.h"
 #include "server/grpc/call/answer_cost.h"
 #include "server/grpc/call/arguments.h"
-#include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
-#include "server/grpc/intake/intake.h"
+#include "server/grpc/call/stream_call.h"
 #include "server/grpc/log/cursor.h"
 #include "server/grpc/log/cursor_lookup.h"
 #include "server/grpc/log/quiet_stream.h"
@@ -26,33 +25,20 @@ namespace {
 /// For a longer pause a call gives back the records that it has fetched.
 constexpr int64_t kShortPauseUs = 100'000;
 
-class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
-                          public std::enable_shared_from_this<ConsumeCall> {
+class ConsumeCall final : public StreamCall {
  public:
-  ConsumeCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
-      : shared_(shared),
-        context_(context),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
-
-  void Begin(std::shared_ptr<ConsumeCall> self) {
-    self_ = std::move(self);
-    BeginWork();
-    StartRead(&arrived_);
-  }
+  using StreamCall::StreamCall;
 
  private:
+  void Begin() override { StartRead(&arrived_); }
   void OnReadDone(bool ok) override;
+  void OnAdmitted() override;
   void OnWriteDone(bool ok) override;
-  void OnCancel() override;
-  void OnDone() override {
-    shared_.stopping.Forget(stopping_id_);
-    intake_.Release();
-    self_.reset();
-  }
+  void OnEnding(bool /*is_disconnected*/) override { scope_.cancellation->Cancel(); }
+  std::optional<grpc::Status> TryConclude() override;
 
   // A cursor belongs to one of: its one question to the forwarding broker (LookUp or Fetch), the
   // queue of ready ones, or the pump that cuts a response from it. So its fields need no lock.
-  void OnAdmission(Admission admission);
   void OnCursors(Result<std::deque<Cursor>> cursors);
   void Open(Cursor* cursor);
   void FollowTopic(Cursor* cursor);
@@ -75,23 +61,13 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
   bool Park(Cursor* cursor);
   void UnparkOne();
 
-  void BeginWork();
-  void EndWork();
-  void Fail(const Error& error, const TopicPartition* where);
-  void Fail(const grpc::Status& status);
-  void FinishIfOver();
+  void Fail(const Error& error, const TopicPartition* where) {
+    End(StatusOf(error, where, shared_.broker));
+  }
 
-  ServiceContext& shared_;
-  const grpc::CallbackServerContext& context_;
-  Intake intake_{shared_, context_};
-  grpc::ByteBuffer arrived_;  // the read's
-  // These three are constant once the request has arrived.
-  Admission admission_;
-  CallScope scope_;
-  v1::ConsumeRequest request_;
+  grpc::ByteBuffer arrived_;    // the read's
+  v1::ConsumeRequest request_;  // constant once it has arrived
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kFetch};
-  std::shared_ptr<ConsumeCall> self_;
-  uint64_t stopping_id_ = 0;
   const CursorLookup lookup_{shared_.forwarding, admission_, scope_, request_};
   std::atomic<size_t> fetch_bytes_ = 0;  // of one fetch; it shrinks as cursors are added
   grpc::ByteBuffer response_;            // the pump's, then the write's
@@ -100,46 +76,30 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
   QuietStream quiet_;
 
   // Under mutex_.
-  std::mutex mutex_;
   std::deque<Cursor> cursors_;  // only grows, so pointers to them stay valid
   std::deque<Cursor*> ready_;   // cursors with something to write, first come first served
   std::deque<Cursor*> parked_;  // cursors that must fetch again what they gave back for a pause
   bool parks_ = false;          // a long pause is under way
   bool unparking_ = false;      // a parked cursor has just begun to fetch
   size_t open_ = 0;             // cursors that have not ended
-  size_t working_ = 0;          // the read, questions and timers under way
-  bool started_ = false;
-  bool writing_ = false;  // the pump is at work, or a write is
-  bool finished_ = false;
-  std::optional<grpc::Status> failure_;
+  bool writing_ = false;        // the pump is at work, or a write is
 };
 
 void ConsumeCall::OnReadDone(bool ok) {
-  if (!ok) return Finish(intake_.NoRequest());
   const TurnClock::GrpcTurn turn;
-  intake_.AdmitRequest(arrived_, &request_, [call = self_](Admission admission) {
-    call->OnAdmission(std::move(admission));
-  });
+  AdmitRequest(ok, arrived_, &request_);
 }
 
-void ConsumeCall::OnAdmission(Admission admission) {
-  admission_ = std::move(admission);
-  shared_.meter.Began(admission_.rule());
-  if (!admission_.ok()) {
-    Fail(admission_.refusal());
-    return EndWork();
-  }
-  scope_.SetCaller(admission_);
-  stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
-    if (auto call = weak.lock()) call->Fail(Stopping(), nullptr);
-  });
+void ConsumeCall::OnAdmitted() {
   if (const Status checked = CheckConsume(request_); !checked.ok()) {
-    Fail(checked.error(), nullptr);
-    return EndWork();
+    return Fail(checked.error(), nullptr);
   }
+  BeginWork();
   shared_.forwarding.Resolve<std::deque<Cursor>>(
       scope_, [this](const ClusterMetadata& metadata) { return CursorsFrom(request_, metadata); },
-      [call = self_](Result<std::deque<Cursor>> cursors) { call->OnCursors(std::move(cursors)); });
+      [call = SharedFrom(this)](Result<std::deque<Cursor>> cursors) {
+        call->OnCursors(std::move(cursors));
+      });
 }
 
 void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
@@ -152,7 +112,6 @@ void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
   std::vector<Cursor*> first;  // cursors_ may grow as soon as one of them runs
   {
     const std::lock_guard lock(mutex_);
-    started_ = true;
     cursors_ = std::move(*cursors);
     for (Cursor& cursor : cursors_) Open(first.emplace_back(&cursor));
   }
@@ -195,7 +154,7 @@ void ConsumeCall::Advance(Cursor* cursor) {
 
 void ConsumeCall::LookUp(Cursor* cursor) {
   BeginWork();
-  lookup_.Run(cursor, [self = shared_from_this(), cursor](const Status& status) {
+  lookup_.Run(cursor, [self = SharedFrom(this), cursor](const Status& status) {
     status.ok() ? self->Advance(cursor) : self->Restart(cursor, status.error());
     self->EndWork();
   });
@@ -221,7 +180,7 @@ void ConsumeCall::Fetch(Cursor* cursor) {
                              .topic_id = cursor->topic_id,
                              .downloads = pacer_.GateOfDownloads()};
   shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,
-                           [self = shared_from_this(), cursor](Result<FetchResult> result) {
+                           [self = SharedFrom(this), cursor](Result<FetchResult> result) {
                              self->OnFetched(cursor, std::move(result));
                              self->EndWork();
                            });
@@ -229,7 +188,7 @@ void ConsumeCall::Fetch(Cursor* cursor) {
 
 void ConsumeCall::OnFetched(Cursor* cursor, Result<FetchResult> result) {
   // After the read, so that no record leaves that was written after a right was taken away.
-  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Fail(known);
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return End(known);
   const Status allowed = admission_.AuthorizeTopic(cursor->where.topic);
   if (!allowed.ok()) return Fail(allowed.error(), &cursor->where);
   if (!result.ok()) return Restart(cursor, result.error());
@@ -272,7 +231,7 @@ void ConsumeCall::Restart(Cursor* cursor, const Error& error) {
 void ConsumeCall::AdvanceAfter(int64_t pause_us, Cursor* cursor) {
   cursor->share.ShrinkTo(0);
   BeginWork();
-  RunAfter(pause_us, [self = shared_from_this(), cursor] {
+  RunAfter(pause_us, [self = SharedFrom(this), cursor] {
     self->Advance(cursor);
     self->EndWork();
   });
@@ -286,7 +245,7 @@ void ConsumeCall::Enqueue(Cursor* cursor) {
     if (writing_) return;  // its end looks here again
   }
   // Cutting decodes and copies: not on the thread that answers for a shard.
-  RunAfter(0, [self = shared_from_this()] { self->Pump(); });
+  RunAfter(0, [self = SharedFrom(this)] { self->Pump(); });
 }
 
 /// Writes one response, of the cursor that has waited longest.
@@ -296,7 +255,7 @@ void ConsumeCall::Pump() {
     bool pauses = false;
     {
       const std::lock_guard lock(mutex_);
-      if (writing_ || finished_ || failure_ || (ready_.empty() && parked_.empty())) return;
+      if (writing_ || finished_ || ending_ || (ready_.empty() && parked_.empty())) return;
       pauses = pacer_.LeftOf(pause_) > 0;
       if (!pauses && !ready_.empty()) {
         next = ready_.front();
@@ -307,7 +266,7 @@ void ConsumeCall::Pump() {
     if (pauses) return Pause();
     if (next == nullptr) return UnparkOne();
     if (IsCostlyToServe(next->fetched, request_.format()) && shared_.options.workers) {
-      return shared_.options.workers->Submit(scope_.turn, [self = shared_from_this(), next] {
+      return shared_.options.workers->Submit(scope_.turn, [self = SharedFrom(this), next] {
         if (!self->WriteNext(next)) self->Pump();
       });
     }
@@ -339,7 +298,7 @@ void ConsumeCall::Pause() {
     parks_ = true;
     std::erase_if(ready_, [this](Cursor* cursor) { return Park(cursor); });
   }
-  pacer_.Await(pause_, [self = shared_from_this()] { self->OnPauseOver(); });
+  pacer_.Await(pause_, [self = SharedFrom(this)] { self->OnPauseOver(); });
 }
 
 /// Gives back the cursor's records, so that other readers have their room during a pause. A cursor
@@ -366,7 +325,7 @@ void ConsumeCall::UnparkOne() {
     ++working_;
   }
   Advance(cursor);
-  RunAfter(kMaxBackoffUs, [self = shared_from_this()] {
+  RunAfter(kMaxBackoffUs, [self = SharedFrom(this)] {
     {
       const std::lock_guard lock(self->mutex_);
       self->unparking_ = false;
@@ -419,75 +378,28 @@ void ConsumeCall::OnWriteDone(bool ok) {
   const TurnClock::GrpcTurn turn;
   response_.Clear();
   written_ = {};
+  if (!ok) OnCancel();
   {
     const std::lock_guard lock(mutex_);
     writing_ = false;
   }
-  if (!ok) OnCancel();
   Pump();
   FinishIfOver();
 }
 
-void ConsumeCall::OnCancel() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!failure_) failure_ = grpc::Status::CANCELLED;
-  }
-  scope_.cancellation->Cancel();
-  FinishIfOver();
-}
-
-void ConsumeCall::BeginWork() {
-  const std::lock_guard lock(mutex_);
-  ++working_;
-}
-
-void ConsumeCall::EndWork() {
-  {
-    const std::lock_guard lock(mutex_);
-    --working_;
-  }
-  FinishIfOver();
-}
-
-void ConsumeCall::Fail(const Error& error, const TopicPartition* where) {
-  Fail(StatusOf(error, where, shared_.broker));
-}
-
-void ConsumeCall::Fail(const grpc::Status& status) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!failure_) failure_ = status;
-  }
-  scope_.cancellation->Cancel();
-  FinishIfOver();
-}
-
-/// Ends the call when it failed or every cursor has ended, once nothing is under way: what is under
-/// way uses the API, which must not go before.
-void ConsumeCall::FinishIfOver() {
-  grpc::Status status = grpc::Status::OK;
-  {
-    const std::lock_guard lock(mutex_);
-    const bool over = failure_ || (started_ && open_ == 0);
-    if (finished_ || !over || writing_ || working_ > 0) return;
-    finished_ = true;
-    if (failure_) status = *failure_;
-  }
-  // Nobody works with them any more, and this call may outlive the API by a moment.
+/// The call is over when it has failed or every cursor has ended.
+std::optional<grpc::Status> ConsumeCall::TryConclude() {
+  if (writing_ || (!ending_ && open_ > 0)) return std::nullopt;
   written_ = {};
   for (Cursor& cursor : cursors_) cursor.share = {};
-  shared_.meter.Ended(admission_.rule(), status.error_code());
-  Finish(status);
+  return ending_.value_or(grpc::Status::OK);
 }
 
 }  // namespace
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartConsume(
     ServiceContext& shared, const grpc::CallbackServerContext& context) {
-  auto call = std::make_shared<ConsumeCall>(shared, context);
-  call->Begin(call);
-  return call.get();
+  return StreamCall::Start<ConsumeCall>(shared, context);
 }
 
 }  // namespace jangada::server::grpc_api

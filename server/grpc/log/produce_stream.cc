@@ -8,13 +8,12 @@
 
 #include "base/turn_clock.h"
 #include "server/grpc/call/arguments.h"
-#include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/call/stream_call.h"
 #include "server/grpc/forwarding/partition_finder.h"
 #include "server/grpc/forwarding/produce_queue.h"
 #include "server/grpc/intake/expand.h"
-#include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/early_requests.h"
 #include "server/grpc/log/quota_pacer.h"
@@ -42,35 +41,16 @@ grpc::Status TooFarAhead(ServiceContext& shared, const std::string& client) {
   return StatusOf(error, nullptr, shared.broker);
 }
 
-class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
-                                public std::enable_shared_from_this<ProduceStreamCall> {
+class ProduceStreamCall final : public StreamCall {
  public:
   ProduceStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
                     bool is_narrow)
-      : shared_(shared),
-        is_narrow_(is_narrow),
-        intake_(shared, context),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
-
-  void Begin(const std::shared_ptr<ProduceStreamCall>& self) {
-    self_ = self;
-    intake_.AdmitStream(v1::ProduceStreamRequest::default_instance(),
-                        [self](Admission admission) { self->OnAdmission(std::move(admission)); });
-  }
+      : StreamCall(shared, context), is_narrow_(is_narrow) {}
 
  private:
-  void OnAdmission(Admission admission) {
-    admission_ = std::move(admission);
-    scope_.SetCaller(admission_);
-    shared_.meter.Began(admission_.rule());
-    if (!admission_.ok()) return Refuse(admission_.refusal());
+  void Begin() override { AdmitStream(v1::ProduceStreamRequest::default_instance()); }
+  void OnAdmitted() override {
     early_.SetAddress(admission_.caller().host);
-    admission_.WhenTokenEnds([weak = weak_from_this()] {
-      if (auto call = weak.lock()) call->OnTokenEnded();
-    });
-    stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
-      if (auto call = weak.lock()) call->Stop();
-    });
     Pause(std::min(pacer_.DebtUs(), kMaxFirstPauseUs));
     Taken();
   }
@@ -94,23 +74,15 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     size_t bytes = 0;
   };
 
-  // gRPC's callbacks.
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
-  void OnCancel() override;
-  void OnDone() override {
-    shared_.stopping.Forget(stopping_id_);
-    intake_.Release();
-    self_.reset();
-  }
+  std::optional<grpc::Status> TryConclude() override;
 
   void ReadRequest();
   void TakeRoom(Ticket ticket);
   void Take(Ticket ticket);
   void Append(Ticket ticket, v1::ProduceRequest& request, const Result<int32_t>& partition);
   void Answer(Ticket ticket, Result<ProduceResult> result);
-  void Stop();
-  void OnTokenEnded();
   void Refuse(const grpc::Status& status);
 
   void Pause(int64_t pause_us);
@@ -119,20 +91,11 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void GoOn(bool has_just_read = false);
   void EndThrottled();
   void WriteOn();
-  void DropAcks();
-  void FinishIfOver();
 
-  ServiceContext& shared_;
   const bool is_narrow_;
-  Intake intake_;
-  // Both are constant after OnAdmission.
-  Admission admission_;
-  CallScope scope_;
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kProduce};
   const std::shared_ptr<PartitionFinder> finder_ =
       std::make_shared<PartitionFinder>(shared_.broker, scope_);
-  std::shared_ptr<ProduceStreamCall> self_;
-  uint64_t stopping_id_ = 0;
   CancellationToken no_more_pauses_;
   grpc::ByteBuffer arriving_;  // belongs to the read
   // These belong to the request that is being taken.
@@ -143,7 +106,6 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   grpc::ByteBuffer leaving_;  // belongs to the write
 
   // Under mutex_.
-  std::mutex mutex_;
   EarlyRequests early_{shared_.parking};
   std::map<TopicPartition, OpenQueue> queues_;
   std::deque<Ack> acks_;  // the front is being written if writing_
@@ -155,10 +117,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   bool pausing_ = false;  // its timer runs
   bool writing_ = false;
   bool half_closed_ = false;  // no further request comes
-  bool stopped_ = false;      // no further request is read
-  grpc::Status refusal_;      // why; OK: the node stops
-  bool gone_ = false;         // nobody hears us any more
-  bool finished_ = false;
+  bool has_refused_ = false;  // a request that has arrived gets no ack
 };
 
 void ProduceStreamCall::OnReadDone(bool ok) {
@@ -168,7 +127,7 @@ void ProduceStreamCall::OnReadDone(bool ok) {
     half_closed_ = !ok;
     if (ok) early_.Push(arriving_);
   }
-  const auto self = shared_from_this();
+  const auto self = SharedFrom(this);
   GoOn(/*has_just_read=*/true);
   if (!ok) FinishIfOver();
 }
@@ -218,7 +177,7 @@ void ProduceStreamCall::TakeRoom(Ticket ticket) {
   if (!waiting_) waiting_ = shared_.waiting_bytes.TryTake(client, read_weight_);
   if (waits && waiting_) {
     return RunAfter(
-        kMaxBackoffUs / 4, [self = shared_from_this(), ticket = std::move(ticket)]() mutable {
+        kMaxBackoffUs / 4, [self = SharedFrom(this), ticket = std::move(ticket)]() mutable {
           const bool is_costly = ticket.bytes > kCheapRequestBytes;
           self->shared_.RunByCost(
               is_costly, self->scope_.turn,
@@ -243,7 +202,7 @@ void ProduceStreamCall::Take(Ticket ticket) {
   } else {
     finder_->Await(
         std::move(request), turn,
-        [self = shared_from_this(), ticket = std::move(ticket), room = std::move(waiting_)](
+        [self = SharedFrom(this), ticket = std::move(ticket), room = std::move(waiting_)](
             v1::ProduceRequest& waited, const Result<int32_t>& found) mutable {
           self->Append(std::move(ticket), waited, found);
         });
@@ -268,7 +227,7 @@ void ProduceStreamCall::Append(Ticket ticket, v1::ProduceRequest& request,
     queue = entry.queue;
   }
   queue->Add(std::move(*batch), TransactionOf(request), ticket.until,
-             [self = shared_from_this(), ticket](Result<ProduceResult> result) mutable {
+             [self = SharedFrom(this), ticket](Result<ProduceResult> result) mutable {
                {
                  const std::lock_guard lock(self->mutex_);
                  auto entry = self->queues_.find(ticket.where);
@@ -296,7 +255,6 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
       ack.message.mutable_ack()->set_throttle_time_ms(quotas::ToMillis(pacer_.LeftOf(pause_)));
     }
     acks_.push_back(std::move(ack));
-    if (gone_ && !writing_) DropAcks();
   }
   WriteOn();
   FinishIfOver();
@@ -322,7 +280,7 @@ void ProduceStreamCall::Taken() {
   }
   GoOn();
   if (!pause) return FinishIfOver();
-  pacer_.Await(*pause, [self = shared_from_this()] { self->OnPauseOver(); });
+  pacer_.Await(*pause, [self = SharedFrom(this)] { self->OnPauseOver(); });
 }
 
 void ProduceStreamCall::OnPauseOver() {
@@ -340,7 +298,7 @@ void ProduceStreamCall::GoOn(bool has_just_read) {
   {
     // A read is begun under the lock: never after the call was finished.
     const std::lock_guard lock(mutex_);
-    if (taking_ || stopped_ || gone_ || finished_) return;
+    if (taking_ || ending_ || finished_) return;
     if (pausing_ && !early_.ParkIfFull()) return EndThrottled();
     const bool room = bytes_ < shared_.options.max_stream_bytes_in_flight &&
                       requests_ < kMaxStreamRequestsInFlight;
@@ -352,7 +310,7 @@ void ProduceStreamCall::GoOn(bool has_just_read) {
     taking_ = true;
     early_.PopInto(arrived_);
   }
-  const auto take = [self = shared_from_this()] {
+  const auto take = [self = SharedFrom(this)] {
     const TurnClock::GrpcTurn turn;
     self->shared_.RunByCost(IsCostlyToRead(self->arrived_), self->scope_.turn,
                             [self] { self->ReadRequest(); });
@@ -363,8 +321,8 @@ void ProduceStreamCall::GoOn(bool has_just_read) {
 
 /// REQUIRES: mutex_ held, in a pause or at its end, which finishes the call.
 void ProduceStreamCall::EndThrottled() {
-  refusal_ = TooFarAhead(shared_, admission_.caller().host);
-  stopped_ = true;
+  ending_ = TooFarAhead(shared_, admission_.caller().host);
+  has_refused_ = true;
   early_.Clear();
   no_more_pauses_.Cancel();
 }
@@ -374,7 +332,7 @@ void ProduceStreamCall::WriteOn() {
   const v1::ProduceStreamResponse* message = nullptr;
   {
     const std::lock_guard lock(mutex_);
-    if (writing_ || finished_ || gone_ || acks_.empty()) return;
+    if (writing_ || finished_ || disconnected_ || acks_.empty()) return;
     writing_ = true;
     message = &acks_.front().message;
     if (acks_.size() > 1) options.set_buffer_hint();  // the next one follows at once
@@ -384,93 +342,44 @@ void ProduceStreamCall::WriteOn() {
 }
 
 void ProduceStreamCall::OnWriteDone(bool ok) {
+  if (!ok) OnCancel();
   {
     const std::lock_guard lock(mutex_);
     writing_ = false;
     bytes_ -= acks_.front().bytes;
     --requests_;
     acks_.pop_front();
-    if (!ok) gone_ = true;
-    if (gone_) DropAcks();
   }
   WriteOn();
   GoOn();
   FinishIfOver();
 }
 
-void ProduceStreamCall::OnCancel() {
-  scope_.cancellation->Cancel();
-  {
-    const std::lock_guard lock(mutex_);
-    gone_ = true;
-    if (!writing_) DropAcks();
-  }
-  FinishIfOver();
-}
-
-void ProduceStreamCall::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopped_ = true;
-  }
-  FinishIfOver();
-}
-
-/// As Refuse, but a request may be being taken.
-void ProduceStreamCall::OnTokenEnded() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (finished_ || stopped_) return;
-    refusal_ = admission_.Reauthenticate();
-    stopped_ = true;
-  }
-  FinishIfOver();
-}
-
 /// Earlier requests are still answered; the status says that all others were not done.
 void ProduceStreamCall::Refuse(const grpc::Status& status) {
+  End(status);  // first, so that no other thread takes the next request
   {
     const std::lock_guard lock(mutex_);
-    refusal_ = status;
+    has_refused_ = true;
     taking_ = false;
-    stopped_ = true;
   }
   FinishIfOver();
 }
 
-/// REQUIRES: mutex_ held, gone_, nothing being written.
-void ProduceStreamCall::DropAcks() {
-  requests_ -= acks_.size();
-  acks_.clear();
-}
-
-/// Ends the call once every request that was read has its answer written, or has nobody to hear it.
-void ProduceStreamCall::FinishIfOver() {
-  grpc::Status status = grpc::Status::OK;
-  {
-    const std::lock_guard lock(mutex_);
-    if (finished_ || writing_ || pausing_ || taking_ || requests_ > 0) return;
-    const bool is_complete = half_closed_ && early_.empty() && refusal_.ok();
-    if (!is_complete && !stopped_ && !gone_) return;
-    finished_ = true;
-    early_.Clear();
-    if (gone_) {
-      status = grpc::Status::CANCELLED;
-    } else if (!is_complete) {
-      status = refusal_.ok() ? StatusOf(Stopping(), nullptr, shared_.broker) : refusal_;
-    }
-  }
-  shared_.meter.Ended(admission_.rule(), status.error_code());
-  Finish(status);
+/// The call is over once every request that was read has its ack written, or has nobody to hear it.
+std::optional<grpc::Status> ProduceStreamCall::TryConclude() {
+  const size_t unheard = disconnected_ ? acks_.size() : 0;
+  if (writing_ || pausing_ || taking_ || requests_ > unheard) return std::nullopt;
+  if (half_closed_ && early_.empty() && !has_refused_) return grpc::Status::OK;
+  if (ending_) early_.Clear();
+  return ending_;
 }
 
 }  // namespace
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProduceStream(
     bool is_narrow, ServiceContext& shared, const grpc::CallbackServerContext& context) {
-  auto call = std::make_shared<ProduceStreamCall>(shared, context, is_narrow);
-  call->Begin(call);
-  return call.get();
+  return StreamCall::Start<ProduceStreamCall>(shared, context, is_narrow);
 }
 
 }  // namespace jangada::server::grpc_api

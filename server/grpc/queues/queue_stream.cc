@@ -3,6 +3,7 @@
 #include "server/grpc/queues/queue_stream.h"
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -10,8 +11,8 @@
 #include "base/turn_clock.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/call/strand.h"
+#include "server/grpc/call/stream_call.h"
 #include "server/grpc/intake/expand.h"
-#include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/grpc/queues/queue_worker.h"
 
@@ -56,55 +57,39 @@ v1::ReceiveResponse TakeResponse(v1::ReceiveResponse& outbox) {
   return response;
 }
 
-class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
-                              public std::enable_shared_from_this<QueueStreamCall> {
+class QueueStreamCall final : public StreamCall {
  public:
-  QueueStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
-      : shared_(shared),
-        intake_(shared, context),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
-
-  void Begin(const std::shared_ptr<QueueStreamCall>& self);
+  using StreamCall::StreamCall;
 
  private:
-  // gRPC's callbacks.
+  void Begin() override { AdmitStream(v1::ReceiveRequest::default_instance()); }
+  void OnAdmitted() override;
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
-  void OnCancel() override;
-  void OnDone() override {
-    shared_.stopping.Forget(stopping_id_);
-    intake_.Release();
-    self_.reset();
-  }
+  void OnEnding(bool is_disconnected) override;
+  std::optional<grpc::Status> TryConclude() override { return is_over_ ? ending_ : std::nullopt; }
 
-  void OnAdmission(Admission admission);
   void Post(Callback<> task);
   void Parse();
   void OnRequest(const v1::ReceiveRequest& request);
   grpc::Status CheckAccess() const;
   void Tick();
   /// `held`: see QueueWorker::Leave.
-  void End(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
-           int64_t timeout_us = kLastAnswersUs);
+  void Leave(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
+             int64_t timeout_us = kLastAnswersUs);
   void Fail(const Error& error);
   void Advance();
   void WithholdDenied();
   void WriteNext();
 
-  ServiceContext& shared_;
-  Intake intake_;
-  // Both are constant after OnAdmission.
-  Admission admission_;
-  CallScope scope_;
-  std::shared_ptr<QueueStreamCall> self_;
-  uint64_t stopping_id_ = 0;
   grpc::ByteBuffer read_buffer_;   // the read's
   grpc::ByteBuffer write_buffer_;  // the write's
   Strand strand_;
+  std::atomic<bool> is_over_ = false;  // set by the last task that the strand runs
 
   // On the strand.
   std::unique_ptr<WorkerContext> worker_context_;
-  std::unique_ptr<QueueWorker> worker_;  // null until the admission
+  std::unique_ptr<QueueWorker> worker_;
   v1::ReceiveRequest subscription_;
   AnswerBudget::Share write_share_;
   int ticks_ = 0;
@@ -113,46 +98,28 @@ class QueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   bool is_half_closed_ = false;
   bool has_written_ = true;  // since the last keepalive interval began
   bool is_keepalive_due_ = false;
-  bool is_disconnected_ = false;  // the client can no longer receive
-  std::optional<grpc::Status> ending_;
+  bool can_write_ = true;  // the client has not disconnected
+  bool is_leaving_ = false;
   TimePoint end_by_;
-  bool is_finished_ = false;
 };
 
-void QueueStreamCall::Begin(const std::shared_ptr<QueueStreamCall>& self) {
-  self_ = self;
-  intake_.AdmitStream(v1::ReceiveRequest::default_instance(), [self](Admission admission) {
-    self->Post([self, admission = std::move(admission)]() mutable {
-      self->OnAdmission(std::move(admission));
-    });
+void QueueStreamCall::OnAdmitted() {
+  Post([this] {
+    const auto post = [weak = std::weak_ptr(SharedFrom(this))](Callback<> task) {
+      if (const auto call = weak.lock()) call->Post(std::move(task));
+    };
+    worker_context_ = std::make_unique<WorkerContext>(shared_, admission_, scope_, post);
+    worker_ = std::make_unique<QueueWorker>(*worker_context_);
+    Tick();
   });
 }
 
-void QueueStreamCall::OnAdmission(Admission admission) {
-  admission_ = std::move(admission);
-  scope_.SetCaller(admission_);
-  shared_.meter.Began(admission_.rule());
-  const auto post = [weak = weak_from_this()](Callback<> task) {
-    if (const auto call = weak.lock()) call->Post(std::move(task));
-  };
-  worker_context_ = std::make_unique<WorkerContext>(shared_, admission_, scope_, post);
-  worker_ = std::make_unique<QueueWorker>(*worker_context_);
-  if (is_disconnected_) return End(grpc::Status::CANCELLED, std::nullopt);
-  if (!admission_.ok()) return End(admission_.refusal(), std::nullopt);
-  admission_.WhenTokenEnds(
-      worker_context_->OnStrand<>([this] { End(admission_.Reauthenticate(), std::nullopt); }));
-  stopping_id_ = shared_.stopping.OnCancel(worker_context_->OnStrand<>([this] {
-    End(StatusOf(Stopping(), nullptr, shared_.broker), std::nullopt, kLastAnswersOfStopUs);
-  }));
-  Tick();
-}
-
 void QueueStreamCall::Post(Callback<> task) {
-  const auto self = shared_from_this();
+  const auto self = SharedFrom(this);
   strand_.Post([self, task = std::move(task)]() mutable {
-    if (self->is_finished_) return;
+    if (self->is_over_) return;
     task();
-    if (self->worker_) self->Advance();
+    self->Advance();
   });
 }
 
@@ -163,7 +130,7 @@ void QueueStreamCall::Post(Callback<> task) {
 void QueueStreamCall::OnReadDone(bool ok) {
   const TurnClock::GrpcTurn turn;
   Post([this, ok] {
-    if (ending_) return;
+    if (is_leaving_) return;
     if (ok) return Parse();
     is_half_closed_ = is_keepalive_due_ = true;
   });
@@ -174,11 +141,11 @@ void QueueStreamCall::Parse() {
       [this](const grpc::Status& expanded, const Status& parsed,
              const v1::ReceiveRequest& request) {
         is_reading_ = false;
-        if (!expanded.ok()) return End(expanded, v1::Settlement::RETRY);
+        if (!expanded.ok()) return Leave(expanded, v1::Settlement::RETRY);
         parsed.ok() ? OnRequest(request) : Fail(parsed.error());
       });
   shared_.RunByCost(IsCostlyToRead(read_buffer_), scope_.turn,
-                    [self = shared_from_this(), most = shared_.options.max_message_bytes,
+                    [self = SharedFrom(this), most = shared_.options.max_message_bytes,
                      take = std::move(take)]() mutable {
                       v1::ReceiveRequest request;
                       const grpc::Status expanded = Expand(self->read_buffer_, most);
@@ -189,7 +156,7 @@ void QueueStreamCall::Parse() {
 }
 
 void QueueStreamCall::OnRequest(const v1::ReceiveRequest& request) {
-  if (ending_) return;
+  if (is_leaving_) return;
   admission_.Renew(request.token());
   if (request.has_subscribe() && !subscription_.has_subscribe()) {
     if (request.subscribe().topics_size() > static_cast<int>(kMaxTopicsOfQueue)) {
@@ -198,9 +165,9 @@ void QueueStreamCall::OnRequest(const v1::ReceiveRequest& request) {
     *subscription_.mutable_subscribe() = request.subscribe();
   }
   const grpc::Status allowed = subscription_.has_subscribe() ? CheckAccess() : grpc::Status::OK;
-  if (!allowed.ok()) return End(allowed, std::nullopt);
+  if (!allowed.ok()) return Leave(allowed, std::nullopt);
   if (const Status taken = worker_->HandleRequest(request); !taken.ok()) return Fail(taken.error());
-  if (request.detach()) End(grpc::Status::OK, std::nullopt);
+  if (request.detach()) Leave(grpc::Status::OK, std::nullopt);
 }
 
 grpc::Status QueueStreamCall::CheckAccess() const {
@@ -212,53 +179,57 @@ grpc::Status QueueStreamCall::CheckAccess() const {
 void QueueStreamCall::Tick() {
   RunAfter(kWorkerTickUs, worker_context_->OnStrand<>([this] { Tick(); }));
   worker_->OnTick();
-  if (++ticks_ % kTicksBetweenKeepalives != 0 || ending_ || !subscription_.has_subscribe()) return;
+  if (++ticks_ % kTicksBetweenKeepalives != 0 || is_leaving_ || !subscription_.has_subscribe())
+    return;
   if (!std::exchange(has_written_, false)) is_keepalive_due_ = true;
-  if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) return End(allowed, std::nullopt);
+  if (const grpc::Status allowed = CheckAccess(); !allowed.ok())
+    return Leave(allowed, std::nullopt);
   if (const Status may_wait = shared_.broker.CheckNotCutOff();
       !may_wait.ok() && !worker_->ReachesAllLeaders()) {
-    End(StatusOf(may_wait.error(), nullptr, shared_.broker), std::nullopt, kLastAnswersOfStopUs);
+    Leave(StatusOf(may_wait.error(), nullptr, shared_.broker), std::nullopt, kLastAnswersOfStopUs);
   }
 }
 
 // ---- writing, and the end ----
 
 void QueueStreamCall::OnWriteDone(bool ok) {
+  if (!ok) OnCancel();
   Post([this, ok] {
     is_writing_ = false;
     write_share_ = {};
-    is_disconnected_ = is_disconnected_ || !ok;
-    if (is_disconnected_) return End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
-    if (is_half_closed_ && !is_keepalive_due_) End(grpc::Status::OK, v1::Settlement::RETURN);
+    if (ok && is_half_closed_ && !is_keepalive_due_)
+      Leave(grpc::Status::OK, v1::Settlement::RETURN);
   });
 }
 
-void QueueStreamCall::OnCancel() {
-  Post([this] {
-    is_disconnected_ = true;
-    if (worker_) End(grpc::Status::CANCELLED, v1::Settlement::RETRY);
+void QueueStreamCall::OnEnding(bool is_disconnected) {
+  Post([this, is_disconnected] {
+    if (is_disconnected) can_write_ = false;
+    // The call has its status already, which Leave does not replace.
+    Leave(grpc::Status::CANCELLED,
+          is_disconnected ? std::optional(v1::Settlement::RETRY) : std::nullopt);
   });
 }
 
 void QueueStreamCall::Fail(const Error& error) {
-  End(StatusOf(error, nullptr, shared_.broker), v1::Settlement::RETRY);
+  Leave(StatusOf(error, nullptr, shared_.broker), v1::Settlement::RETRY);
 }
 
-void QueueStreamCall::End(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
-                          int64_t timeout_us) {
-  end_by_ = ending_ ? std::min(end_by_, AfterNow(timeout_us)) : AfterNow(timeout_us);
-  if (ending_) return;
-  ending_ = status;
+void QueueStreamCall::Leave(const grpc::Status& status, std::optional<v1::Settlement::Outcome> held,
+                            int64_t timeout_us) {
+  if (std::exchange(is_leaving_, true)) return;
+  end_by_ = AfterNow(timeout_us);
+  End(status);
   worker_->Leave(held);
   scope_.cancellation->Cancel();
 }
 
 void QueueStreamCall::Advance() {
-  if (!ending_ && !worker_->failure().ok()) Fail(worker_->failure().error());
+  if (!is_leaving_ && !worker_->failure().ok()) Fail(worker_->failure().error());
   if (!is_half_closed_) worker_->Advance();
   WithholdDenied();
   WriteNext();
-  if (!ending_) {
+  if (!is_leaving_) {
     const size_t open =
         worker_->unanswered() + static_cast<size_t>(worker_context_->outbox.settled_size());
     if (open < QueueWorker::kMaxInFlight && !std::exchange(is_reading_, true))
@@ -266,10 +237,10 @@ void QueueStreamCall::Advance() {
     return;
   }
   const bool awaits_answers = worker_->unanswered() > 0 || worker_->is_acquiring();
+  if (shared_.stopping.cancelled()) end_by_ = std::min(end_by_, AfterNow(kLastAnswersOfStopUs));
   if (is_writing_ || (awaits_answers && Now() < end_by_)) return;
-  is_finished_ = true;
-  shared_.meter.Ended(admission_.rule(), ending_->error_code());
-  Finish(*ending_);
+  is_over_ = true;
+  FinishIfOver();
 }
 
 /// A deny holds at once, also for records that are locked already.
@@ -278,14 +249,14 @@ void QueueStreamCall::WithholdDenied() {
   const Status allowed = admission_.Authorize(subscription_);
   if (allowed.ok()) return;
   worker_context_->outbox.clear_deliveries();
-  End(StatusOf(allowed.error(), nullptr, shared_.broker), v1::Settlement::RETURN);
+  Leave(StatusOf(allowed.error(), nullptr, shared_.broker), v1::Settlement::RETURN);
 }
 
 void QueueStreamCall::WriteNext() {
   v1::ReceiveResponse& outbox = worker_context_->outbox;
   const bool has_content =
       outbox.has_subscribed() || outbox.deliveries_size() > 0 || outbox.settled_size() > 0;
-  if (is_writing_ || is_disconnected_ || !(has_content || is_keepalive_due_)) return;
+  if (is_writing_ || !can_write_ || !(has_content || is_keepalive_due_)) return;
   write_buffer_ = ToWire(TakeResponse(outbox));
   if (outbox.deliveries().empty()) write_share_ = std::exchange(worker_context_->outbox_share, {});
   is_writing_ = has_written_ = true;
@@ -297,9 +268,7 @@ void QueueStreamCall::WriteNext() {
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartQueueStream(
     ServiceContext& shared, const grpc::CallbackServerContext& context) {
-  auto call = std::make_shared<QueueStreamCall>(shared, context);
-  call->Begin(call);
-  return call.get();
+  return StreamCall::Start<QueueStreamCall>(shared, context);
 }
 
 }  // namespace jangada::server::grpc_api
