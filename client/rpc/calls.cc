@@ -43,6 +43,13 @@ Failure LocalFailure(const grpc::Status& status, const std::string& node) {
                                " does not serve this call; is it a Jangada node's gRPC port? Then "
                                "it runs an older program: upgrade it, or ask another node"}};
       break;
+    case grpc::StatusCode::RESOURCE_EXHAUSTED:
+      if (!SaysTooLarge(status.error_message())) {
+        failure.error = {ErrorCode::kUnavailable,
+                         "node " + node + " had no memory left for the call; try again shortly"};
+        break;
+      }
+      [[fallthrough]];
     default:
       failure.error = {ErrorCode::kInternal, node + " failed: " + status.error_message()};
       failure.retriable = false;

@@ -23,9 +23,8 @@ if(TARGET re2::re2)
   set_target_properties(re2::re2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 endif()
 
-# Two files reach into gRPC 1.51 and the Abseil beside it, and are compiled only for versions that they were checked against.
+# One file reaches into the Abseil beside gRPC 1.51, and is compiled only for versions that it was checked against.
 if(gRPC_VERSION VERSION_LESS 1.52)
-  set(JANGADA_GRPC_1_51 ON)
   if(absl_VERSION VERSION_GREATER_EQUAL 20220623 AND absl_VERSION VERSION_LESS 20240723)
     set(JANGADA_REPLACE_ABSEIL_SEMAPHORE ON)
   else()

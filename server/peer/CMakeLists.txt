@@ -5,14 +5,9 @@ jangada_library(jangada_wire
   PUBLIC jangada_raft
   PRIVATE jangada_messages)
 
-if(JANGADA_GRPC_1_51)
-  set(unsent_limit unsent_limit.cc)
-else()
-  set(unsent_limit unsent_limit_of_system.cc)
-endif()
 jangada_library(jangada_peer
   SOURCES peer_calls.cc peer_context.cc peer_link.cc peer_stream.cc peer_transport.cc raft_service.cc
-    frame_buffer.cc ${unsent_limit}
+    frame_buffer.cc unsent_limit.cc
   PUBLIC jangada_net jangada_wire
   PRIVATE jangada_grpc_tls jangada_proto jangada_threads jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -8,7 +8,6 @@
 #include "base/compat/grpc_ping.h"
 #include "server/cluster/feature_level.h"
 #include "server/peer/outbox.h"
-#include "server/peer/unsent_limit.h"
 
 namespace jangada::server {
 namespace {
@@ -17,8 +16,6 @@ constexpr int kConnectTimeoutMs = 2'000;
 constexpr int kFirstReconnectBackoffMs = 20;
 constexpr int kLongestReconnectBackoffMs = 500;
 constexpr int kLeastPingIntervalMs = 500;  // a peer may ping us this often
-/// A payload that spans two HTTP/2 frames must be copied; gRPC's own have 16 KiB.
-constexpr int kHttp2FrameBytes = 4 << 20;
 
 }  // namespace
 
@@ -80,20 +77,23 @@ void PeerContext::Deliver(NodeId from, wire::Incoming incoming) {
 
 std::vector<std::pair<const char*, int>> CommonChannelArguments() {
   constexpr int kMaxFrame = static_cast<int>(kMaxMessageBytes + kFrameOverheadBytes);
-  return {
+  std::vector<std::pair<const char*, int>> arguments = {
       {GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, kMaxFrame},
       {GRPC_ARG_MAX_SEND_MESSAGE_LENGTH, kMaxFrame},
-      {GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs},
-      {compat::kGrpcPingTimeoutMs, kKeepaliveTimeoutMs},
       {GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1},
       {GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0},  // no limit
       {GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kLeastPingIntervalMs},
-      {GRPC_ARG_HTTP2_MAX_FRAME_SIZE, kHttp2FrameBytes},
+      {GRPC_ARG_HTTP2_MAX_FRAME_SIZE, compat::kGrpcFrameBytes},
       // Each of these would touch every frame, and nodes use none of them.
       {GRPC_ARG_ENABLE_CHANNELZ, 0},
       {GRPC_ARG_ENABLE_PER_MESSAGE_COMPRESSION, 0},
       {GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0},
   };
+  // A node reads whatever a peer sends at once, so a wide window costs no memory.
+  for (const auto& one : compat::GrpcKeepaliveTimeout(kKeepaliveTimeoutMs, kMaxFrame)) {
+    arguments.push_back(one);
+  }
+  return arguments;
 }
 
 grpc::ChannelArguments DialerArguments(ConnectionClass kind) {
@@ -101,7 +101,6 @@ grpc::ChannelArguments DialerArguments(ConnectionClass kind) {
   for (const auto& [name, value] : CommonChannelArguments()) arguments.SetInt(name, value);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS,
                    kind == ConnectionClass::kControl ? kKeepaliveTimeMs : kSlowKeepaliveTimeMs);
-  if (kind == ConnectionClass::kBulk) LimitUnsentBytes(&arguments);
   // Channels with equal arguments would share one connection, and a vote would queue behind
   // megabytes.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);

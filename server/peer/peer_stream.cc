@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/peer/frame_buffer.h"
+#include "server/peer/unsent_limit.h"
 
 namespace jangada::server {
 namespace {
@@ -51,6 +52,7 @@ void PeerStream::Admit() {
     admitted_ = true;
   }
   Kick();
+  LimitUnsentBytes(far_end_);
 }
 
 void PeerStream::Refuse(const std::string& sentence) {
@@ -94,6 +96,7 @@ void PeerStream::WriteRefusal() {
 void PeerStream::OnReadDone(bool ok) {
   if (ok) {
     if (!std::exchange(replied_, true)) {
+      far_end_ = client_context_.peer();
       context_.executor.Post(
           [self = self_, reply = std::move(reply_)] { self->events_.on_reply(reply); });
       reply_.Clear();

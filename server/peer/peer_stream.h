@@ -70,6 +70,8 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
   // Executor only.
   Events events_;
 
+  std::string far_end_;  // constant from `on_reply` on
+
   // Whoever set writing_.
   grpc::ByteBuffer frame_;
   bool wrote_refusal_ = false;

@@ -3,14 +3,15 @@
 // long, fast lines stay full. Any thread.
 #pragma once
 
-#include <grpcpp/support/channel_arguments.h>
+#include <string>
 
 namespace jangada::server {
 
 inline constexpr int kMaxUnsentBytes = 128 << 10;
 
-/// The channel's sockets take no more while kMaxUnsentBytes wait in them (TCP_NOTSENT_LOWAT). Only
-/// with gRPC 1.51; with later versions net.ipv4.tcp_notsent_lowat applies.
-void LimitUnsentBytes(grpc::ChannelArguments* arguments);
+/// This process's sockets to `peer` take no more while kMaxUnsentBytes wait in them
+/// (TCP_NOTSENT_LOWAT). `peer`: as gRPC names the far end of a call. Costs one system call for each
+/// open descriptor.
+void LimitUnsentBytes(const std::string& peer);
 
 }  // namespace jangada::server

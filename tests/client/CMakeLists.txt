@@ -18,6 +18,11 @@ jangada_test(client_tests
   SLOW Client*Test.* ConsumerAssignmentTest.* StreamCommandsTest.* ThrottledProducerTest.* TransactionTest.*)
 target_compile_definitions(client_tests PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
+jangada_test(rpc_tests
+  SOURCES rpc/calls_test.cc rpc/linked_libraries_test.cc
+  LIBS jangada_client jangada_proto
+  PRECOMPILED jangada_grpc_test_headers)
+
 # tests/integration/cli_test.py runs every command against real nodes.
 jangada_python_test(cli_manual_test FILE cli/manual_test.py)
 jangada_python_test(cli_zsh_test FILE cli/zsh_test.py)

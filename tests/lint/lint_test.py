@@ -80,6 +80,7 @@ class RuleTest(unittest.TestCase):
                 ("server/peer/a.h", "v.Trailing(m.more);", "Protobuf"),
                 ("server/peer/a.h", "grpc::CreateChannel(address, credentials);", "OpenChannel"),
                 ("storage/rocks/a.h", "store.db->Get({}, family, key, &value);", "deferred rows"),
+                ("server/grpc/a.h", "request.ShortDebugString();", "OneLineText"),
                 ("client/a.h", "throw Oops();", "Result"),
                 ("raft/a.h", "std::mt19937 r;", "base/random.h"),
                 ("server/controller/a.h", "std::chrono::steady_clock::now();", "NowUs"),

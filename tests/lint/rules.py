@@ -130,6 +130,7 @@ BANS = [
     (r"\bCreate(Custom)?Channel\(", "OpenChannel of server/net/grpc_channel.h", ["server/"], ["server/net/grpc_channel.h"]),
     (r"\bdb->(Get|MultiGet|NewIterators?|Write|Put|Delete|Flush|CompactRange)\(",
      "the methods of RocksDb, which apply the deferred rows first", ["storage/"], ["storage/rocks/db/rocks_db."]),
+    (r"DebugString\(", "OneLineText of base/compat/protobuf_text.h", OURS, []),
     (r"\bthrow\b", "Result<T> of base/result.h", OURS, []),
     (r"\bstd::(random_device|mt19937)|(?<![\w:])s?rand\(", "Random of base/random.h, seeded", OURS,
      ["server/", "client/", "base/uuid.cc"]),

@@ -59,7 +59,9 @@ std::string WithoutStory(const std::string& message, size_t open, size_t close) 
   if (open == std::string::npos || close == std::string::npos || close < open) return message;
   const size_t last = message.rfind(": ", close);
   if (last == std::string::npos || last < open) return message;
-  return message.substr(0, open) + " (" + message.substr(last + 2);
+  const size_t end = message[close - 1] == ']' ? close - 1 : close;  // of a list of errors
+  return message.substr(0, open) + " (" + message.substr(last + 2, end - last - 2) +
+         message.substr(close);
 }
 
 Error Unreachable(const Error& error, const Connection& connection) {
@@ -85,7 +87,8 @@ Error Unreachable(const Error& error, const Connection& connection) {
 }  // namespace
 
 std::string Sentence(std::string message) {
-  const size_t story = message.find(" (failed to connect");
+  const size_t story =
+      std::min(message.find(" (failed to connect"), message.find(" (errors resolving"));
   message = WithoutStory(message, story, message.find(')', story));
   for (char& c : message) {
     if (c == '\n' || c == '\r') c = ' ';

@@ -31,6 +31,7 @@ type UnaryCall<Response> = (node: Node, ...rest: UnaryArguments<Response>) => vo
 function isRetriable(error: ServiceError): boolean {
   const [trailer] = error.metadata?.get("grpc-status-details-bin") ?? [];
   if (Buffer.isBuffer(trailer)) return ErrorDetail.decode(RpcStatus.decode(trailer).details[0].value).retriable;
+  if (error.code === status.RESOURCE_EXHAUSTED) return !error.details.includes("larger than max"); // else its buffers were full
   return [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED].includes(error.code);
 }
 

@@ -166,8 +166,7 @@ Error ErrorFrom(const grpc::Status& status) {
               "The partition's leader did not answer, or the connection to it broke: whether it "
               "was done is not known."};
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
-      // gRPC also resets calls under way with this code when its buffers are full.
-      if (status.error_message().find("larger than max") == std::string::npos) {
+      if (!SaysTooLarge(status.error_message())) {
         return {ErrorCode::kTimeout,
                 "The partition's leader had no memory left for the call: whether it was done is "
                 "not known."};

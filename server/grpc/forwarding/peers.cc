@@ -19,8 +19,9 @@ grpc::ChannelArguments ChannelSettings(size_t max_message_bytes) {
   settings.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kMaxReconnectMs);
   settings.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMs);
   settings.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
-  settings.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
-  settings.SetInt(compat::kGrpcPingTimeoutMs, kKeepaliveTimeoutMs);
+  for (const auto& [name, value] : compat::GrpcKeepaliveTimeout(kKeepaliveTimeoutMs)) {
+    settings.SetInt(name, value);
+  }
   settings.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // A proxy of the environment is meant for the web, not for the nodes of a cluster.
   settings.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);

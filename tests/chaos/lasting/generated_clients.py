@@ -16,7 +16,7 @@ from tests.chaos.lasting import program
 
 OPTIONS = [("grpc.keepalive_time_ms", 10_000), ("grpc.keepalive_timeout_ms", 5_000),
            ("grpc.http2.ping_timeout_ms", 5_000), ("grpc.http2.max_pings_without_data", 0),
-           ("grpc.enable_http_proxy", 0)]
+           ("grpc.http2.bdp_probe", 0), ("grpc.http2.lookahead_bytes", 8 << 20), ("grpc.enable_http_proxy", 0)]
 ATTEMPT_SECONDS = 10  # of a unary call; streams have no deadline
 FEEDER_ATTEMPT_SECONDS = 1
 RETRY_SECONDS = 0.1
@@ -31,6 +31,8 @@ def is_retriable(error: grpc.RpcError) -> bool:
             detail = common_pb2.ErrorDetail()
             common_pb2.RpcStatus.FromString(value).details[0].Unpack(detail)
             return detail.retriable
+    if error.code() == grpc.StatusCode.RESOURCE_EXHAUSTED:
+        return "larger than max" not in (error.details() or "")
     return error.code() in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED)
 
 

@@ -260,6 +260,9 @@ TEST(Sentence, KeepsOnlyTheEndOfAFailureToConnect) {
   EXPECT_EQ(Sentence("node a:1 can't be reached (failed to connect to all addresses; last error: "
                      "UNKNOWN: ipv4:a:1: Connection refused); asked: a:1 (-b)"),
             "node a:1 can't be reached (Connection refused); asked: a:1 (-b)");
+  EXPECT_EQ(Sentence("node a:1 can't be reached (errors resolving a:1: [field:hostname lookup "
+                     "error:address lookup failed for a:1: Domain name not found]); is it there?"),
+            "node a:1 can't be reached (Domain name not found); is it there?");
 }
 
 TEST(ExitCode, EveryCodeIsExplained) {

@@ -19,19 +19,18 @@ namespace {
 
 using std::chrono::milliseconds;
 
-TEST(PeerPort, BulkConnectionsLeaveLittleUnsentInTheKernel) {
-  if (!grpc::Version().starts_with("1.51.")) GTEST_SKIP() << "needs gRPC 1.51";
+TEST(PeerPort, DialedConnectionsLeaveLittleUnsentInTheKernel) {
   TestNode a(1), b(2);
   ConnectAll({&a, &b});
   EXPECT_TRUE(Eventually([] {
-    int limited = 0;
+    size_t limited = 0;
     for (int fd = 0; fd < 1024; ++fd) {
       int bytes = 0;
       socklen_t size = sizeof bytes;
       getsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, &size);
       if (bytes == kMaxUnsentBytes) ++limited;
     }
-    return limited == 2;
+    return limited == 2 * kConnectionClassCount;
   }));
 }
 

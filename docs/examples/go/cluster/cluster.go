@@ -75,6 +75,9 @@ func Retriable(err error) bool {
 		}
 	}
 	code := status.Code(err)
+	if code == codes.ResourceExhausted { // the message is too large, or the node's buffers were full
+		return !strings.Contains(err.Error(), "larger than max")
+	}
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled
 }
 
