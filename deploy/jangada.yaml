@@ -22,7 +22,7 @@ node:
 
 cluster:
   # The nodes that bootstrap the cluster, with their peer addresses; the same list on each of them.
-  # By default this node alone. On a command line: 1@host:port,2@host:port. Alias: cluster.founders.
+  # By default this node alone. On a command line: 1@host:port,2@host:port.
   # Unit: list of {id, address}; default: none
   seed_nodes: []
 

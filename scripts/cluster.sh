@@ -80,7 +80,7 @@ need_node() {
 
 client_address() { echo "127.0.0.1:$((7091 + $1 + offset))"; }
 
-founders() {
+seed_nodes() {
   local i list=""
   for ((i = 1; i <= nodes; i++)); do list+="${list:+,}$i@127.0.0.1:$((6091 + i + offset))"; done
   echo "$list"
@@ -129,7 +129,7 @@ spawn_node() {
   arguments=(
     --set "data_dir=$home/data"
     --set "node.id=$i"
-    --set "cluster.founders=$(founders)"
+    --set "cluster.seed_nodes=$(seed_nodes)"
     --set "kafka.listen=127.0.0.1:$((9091 + i + offset))"
     --set "grpc.listen=127.0.0.1:$((7091 + i + offset))"
     --set "peer.listen=127.0.0.1:$((6091 + i + offset))"

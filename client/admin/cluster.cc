@@ -59,11 +59,8 @@ Status Client::RemoveNode(int32_t id, int64_t timeout_ms) {
 Result<uint32_t> Client::FinalizeUpgrade(int64_t timeout_ms) {
   const auto reply = Ask<v1::FinalizeUpgradeResponse>(*core_, CallKind::kChange, timeout_ms,
                                                       v1::FinalizeUpgradeRequest());
-  if (reply.ok()) return reply.value().feature_level();
-  if (reply.error().code != ErrorCode::kUnsupportedVersion) return reply.error();
-  return Error{ErrorCode::kFailedPrecondition,
-               "the node that was asked runs a program without feature levels: install the new "
-               "one on every node first"};
+  if (!reply.ok()) return reply.error();
+  return reply.value().feature_level();
 }
 
 Result<LogLevelView> Client::GetLogLevel(int32_t node, int64_t timeout_ms) {

@@ -34,12 +34,6 @@ Result<Response> CallNode(Channels& channels, const NodeView& node, const Messag
   if (reply.ok()) return std::move(reply.value());
   const Failure& failure = reply.failure();
   const std::string name = "node " + std::to_string(node.id);
-  if (failure.error.code == ErrorCode::kUnsupportedVersion) {
-    return Error{ErrorCode::kUnsupportedVersion,
-                 name +
-                     " runs a release that lacks this command: run `jangada wait --caught-up`, "
-                     "then upgrade and restart the node"};
-  }
   if (!failure.disconnected || failure.error.code == ErrorCode::kPermissionDenied) {
     return failure.error;
   }

@@ -50,7 +50,7 @@ Result<TransactionListView> Client::ListTransactions(TransactionFilter filter, i
   request.set_limit(filter.limit);
   const auto reply =
       Ask<v1::ListTransactionsResponse>(*core_, CallKind::kList, timeout_ms, request);
-  if (!reply.ok()) return WithUpgradeAdvice(reply.error());
+  if (!reply.ok()) return reply.error();
   return ToList(reply.value());
 }
 
@@ -60,7 +60,7 @@ Result<TransactionView> Client::DescribeTransaction(const std::string& transacti
   v1::DescribeTransactionRequest request;
   request.set_transactional_id(transactional_id);
   const auto reply = Ask<v1::TransactionInfo>(*core_, CallKind::kQuick, timeout_ms, request);
-  if (!reply.ok()) return WithUpgradeAdvice(reply.error());
+  if (!reply.ok()) return reply.error();
   return ToTransaction(reply.value());
 }
 
@@ -79,8 +79,7 @@ Status Client::AbortTransaction(const std::string& transactional_id,
   const auto reply =
       Ask<v1::AbortTransactionResponse>(*core_, CallKind::kChange, left.ms(), request);
   if (reply.ok()) return {};
-  if (!FollowsLostAnswer(reply, ErrorCode::kFailedPrecondition))
-    return WithUpgradeAdvice(reply.error());
+  if (!FollowsLostAnswer(reply, ErrorCode::kFailedPrecondition)) return reply.error();
   return Error{ErrorCode::kFailedPrecondition,
                "the transaction has ended, but an answer was lost, so it is not known whether by "
                "this abort; describe the transactional id to see how"};

@@ -32,7 +32,7 @@ Result<ProducerIdentity> Init(Core& core, const TransactionOptions& options, int
   const auto identity = AskWith<ProducerIdentity>(
       core, CallKind::kSlow, timeout_ms,
       [&](const CallTarget& target) { return core.transactions->Init(target, options); });
-  if (!identity.ok()) return WithUpgradeAdvice(identity.error());
+  if (!identity.ok()) return identity.error();
   return identity.value();
 }
 

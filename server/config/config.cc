@@ -252,15 +252,6 @@ void CheckSeedNodes(Config& config, Problems& problems) {
   }
 }
 
-/// Who sets the heartbeat alone may have done so when a second was the default of the other.
-void FitElectionTimeout(Config::Raft& raft) {
-  constexpr int64_t kFormerDefaultMs = 1'000;
-  const bool is_default = raft.election_timeout_ms == Config::Raft().election_timeout_ms;
-  if (is_default && raft.election_timeout_ms < 3 * raft.heartbeat_ms) {
-    raft.election_timeout_ms = kFormerDefaultMs;
-  }
-}
-
 void CheckTimes(const Config& config, Problems& problems) {
   const Config::Raft& raft = config.raft;
   const std::pair<const char*, int64_t> times[] = {
@@ -354,7 +345,6 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   ApplyYaml(draft, yaml, source, loaded.problems);
   ApplySettings(draft, settings, loaded.problems);
   TakeIdFromPodName(loaded.config.node, loaded.problems);
-  FitElectionTimeout(loaded.config.raft);
   CheckListeners(loaded.config, loaded.problems);
   CheckExternalListeners(loaded.config, loaded.problems);
   CheckSeedNodes(loaded.config, loaded.problems);

@@ -32,8 +32,7 @@ std::vector<Option> NodeRows() {
        FIELD(node.pod_name)},
       {"cluster.seed_nodes", "list of {id, address}",
        "The nodes that bootstrap the cluster, with their peer addresses; the same list on each of "
-       "them. By default this node alone. On a command line: 1@host:port,2@host:port. Alias: "
-       "cluster.founders.",
+       "them. By default this node alone. On a command line: 1@host:port,2@host:port.",
        FIELD(cluster.seed_nodes)},
       {"cluster.join", "true or false",
        "This node is not a seed node: it was, or will be, admitted by `jangada node add`.",

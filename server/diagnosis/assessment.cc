@@ -12,8 +12,7 @@ constexpr int64_t kStartingMs = 10'000;
 constexpr int64_t kAllHaveNoticedMs = 6'000;
 
 bool IsYoung(const NodeFacts& node) {
-  return node.report != nullptr && node.report->uptime_ms() != kUnknownAge &&
-         node.report->uptime_ms() < kStartingMs;
+  return node.report != nullptr && node.report->uptime_ms() < kStartingMs;
 }
 
 bool IsOfAnotherCluster(const v1::NodeReport& report, const v1::NodeReport& view) {

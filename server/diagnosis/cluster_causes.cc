@@ -17,12 +17,6 @@ constexpr int64_t kRestartRememberedMs = 600'000;
 /// Restarts closer together had one reason.
 constexpr int64_t kTogetherMs = 2'000;
 
-/// Of a condition that the view may not have noticed yet.
-int64_t AgeOf(bool noticed, int64_t for_ms, const Assessment& all) {
-  if (noticed) return for_ms;
-  return all.view.uptime_ms() == kUnknownAge ? kUnknownAge : 0;
-}
-
 bool IsFresh(int64_t for_ms) { return for_ms >= 0 && for_ms < kPatienceMs; }
 
 struct Selection {
@@ -86,7 +80,7 @@ void FindElections(const Assessment& all, CauseList& causes) {
   if (view.controller() == 0) {
     AddElection({.kind = "no_controller",
                  .what = "the cluster has had no controller",
-                 .for_ms = AgeOf(view.has_no_controller_for_ms(), view.no_controller_for_ms(), all),
+                 .for_ms = view.no_controller_for_ms(),
                  .impact = "topics and nodes cannot be changed"},
                 "start the nodes that are down, and look for group=0 in the others' logs", causes);
   }
@@ -94,7 +88,7 @@ void FindElections(const Assessment& all, CauseList& causes) {
   if (leaderless.count == 0) return;
   AddElection({.kind = "no_leader",
                .what = Counted(leaderless.count, "{partition has|partitions have} had no leader"),
-               .for_ms = AgeOf(view.has_leaderless_for_ms(), view.leaderless_for_ms(), all),
+               .for_ms = view.leaderless_for_ms(),
                .impact = "their clients wait",
                .partitions = leaderless.count},
               AdviceWithoutLeader(leaderless.topic, all), causes);
@@ -121,7 +115,7 @@ void FindLag(const Assessment& all, CauseList& causes) {
     });
     if (behind.count == 0) continue;
     const Member& member = *node.member;
-    const int64_t for_ms = AgeOf(member.has_lagging_for_ms(), member.lagging_for_ms(), all);
+    const int64_t for_ms = member.lagging_for_ms();
     causes.Add(
         {.kind = "replicas_behind",
          .severity = IsFresh(for_ms) ? v1::Cause::NOTICE : v1::Cause::WARNING,
@@ -143,7 +137,7 @@ void FindMissingNodes(const Assessment& all, CauseList& causes) {
   causes.Add(
       {.kind = "too_few_nodes",
        .what = "the cluster has had too few nodes",
-       .for_ms = AgeOf(all.view.has_too_few_nodes_for_ms(), all.view.too_few_nodes_for_ms(), all),
+       .for_ms = all.view.too_few_nodes_for_ms(),
        .impact = Counted(few.count, "{partition has|partitions have} fewer replicas than wanted"),
        .partitions = few.count,
        .next = "start another node after: jangada node add ID, or ask for fewer in each topic, "
@@ -156,7 +150,7 @@ void FindChanges(const Assessment& all, CauseList& causes) {
   Finding change{.kind = "partitions_moving",
                  .severity = v1::Cause::NOTICE,
                  .what = Counted(moving, "{partition has|partitions have} been moving"),
-                 .for_ms = AgeOf(all.view.has_moving_for_ms(), all.view.moving_for_ms(), all),
+                 .for_ms = all.view.moving_for_ms(),
                  .partitions = moving,
                  .next = "wait: jangada wait --caught-up"};
   for (const auto& [id, node] : all.nodes) {

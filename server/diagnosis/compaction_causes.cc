@@ -96,15 +96,13 @@ Finding AwaitingTopics(const v1::NodeReport& view) {
   for (const auto& one : view.awaiting_compaction()) names.push_back(one.topic());
   const int32_t count = view.topics_awaiting_compaction();
   const std::string argument = count == 1 && names.size() == 1 ? names.front() : "TOPIC";
-  Finding finding{
-      .kind = "compaction_not_started",
-      .severity = v1::Cause::NOTICE,
-      .what = Counted(count,
-                      "{topic has|topics have} had cleanup.policy=compact since before "
-                      "there was compaction"),
-      .impact = "old values are kept",
-      .next = std::string(view.has_upgrade_for_ms() ? "finalize the upgrade; then, " : "") +
-              "to keep only the last of each key: jangada topic compact " + argument};
+  Finding finding{.kind = "compaction_not_started",
+                  .severity = v1::Cause::NOTICE,
+                  .what = Counted(count,
+                                  "{topic has|topics have} had cleanup.policy=compact since before "
+                                  "there was compaction"),
+                  .impact = "old values are kept",
+                  .next = "to keep only the last of each key: jangada topic compact " + argument};
   if (!names.empty()) finding.impact += " in " + Listed(std::move(names));
   return finding;
 }

@@ -11,7 +11,7 @@ namespace {
 /// With fewer racks no choice of voters survives the loss of each.
 constexpr size_t kFewestRacks = 3;
 
-/// As the controller's leader has them, if it has reported. Empty: it runs 0.5.0 or earlier.
+/// As the controller's leader has them, if it has reported.
 Nodes VotersOf(const Assessment& all) {
   const auto leader = all.nodes.find(all.view.controller());
   if (leader == all.nodes.end()) return {};

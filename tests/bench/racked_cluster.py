@@ -67,7 +67,7 @@ class RackedCluster(Cluster):
 
     def settings_of(self, number: int) -> list[str]:
         seeds = ",".join(f"{one}@{self.address(one, 'peer')}" for one in self.founders)
-        return [f"cluster.founders={seeds}", f"cluster.join={str(number in self.joiners).lower()}",
+        return [f"cluster.seed_nodes={seeds}", f"cluster.join={str(number in self.joiners).lower()}",
                 f"node.rack={self.rack(number)}", *self.settings]
 
     def kill(self, *numbers: int) -> None:

@@ -203,7 +203,7 @@ class Jangada:
         peers = {node: self.cluster.port("peer", node) for node in NODES}
         if self.conditions.slow:
             peers = {node: self.links.to(port) for node, port in peers.items()}
-        seeds = "cluster.founders=" + ",".join(f"{node}@127.0.0.1:{port}" for node, port in peers.items())
+        seeds = "cluster.seed_nodes=" + ",".join(f"{node}@127.0.0.1:{port}" for node, port in peers.items())
         for node, port in peers.items():
             self.cluster.start(node, wait=False, within=self.conditions.within(),
                                settings=[seeds, f"peer.advertised=127.0.0.1:{port}"])

@@ -19,7 +19,7 @@ CHART = ROOT / "deploy" / "helm"
 RELEASE = "jangada"
 NAMESPACE = "logs"
 OPEN = {"allowAnonymous": True}
-RELEASED_CHART = ROOT / "tests" / "deploy" / "released" / "jangada-0.2.0.tgz"
+RELEASED_CHART = ROOT / "tests" / "deploy" / "released" / "jangada-0.6.0.tgz"
 RELEASED_VALUES: dict[str, Any] = {
     "tls": {"issuerRef": {"name": "company", "kind": "ClusterIssuer"}},
     "firstUser": {"passwordSecret": "admin"},

@@ -26,22 +26,12 @@ def pod(objects: Objects, kind: str = "StatefulSet") -> Manifest:
     return dict(found["spec"]["template"]["spec"])
 
 
-def without_addresses(objects: Objects) -> dict[tuple[str, str], str]:
-    """Without the wildcard addresses, the checksum of the options that has them, and the ports' protocols."""
-    changed = r"'?(\[::\]|0\.0\.0\.0)(?=:)|(?<=092)'|\b[0-9a-f]{64}\b|\"appProtocol\": \"\w+\", "
-    return {key: re.sub(changed, "", json.dumps(one, sort_keys=True)) for key, one in objects.items()}
-
-
 class ValuesTest(unittest.TestCase):
     def test_values_of_the_released_chart_give_the_same_objects(self) -> None:
         for values in (OPEN, support.RELEASED_VALUES, {**CLOSED, "config": {"security.super_users": "User:admin"}},
                        {"tls": {"secret": "tls"}, "config": {"tls.http_mode": "off", "console.enabled": False}}):
             values = {**values, "image": {"tag": "same"}}
-            now = render(values)
-            for one in now.values():
-                one["metadata"].pop("namespace", None)
-            now["StatefulSet", "jangada"]["metadata"].pop("annotations", None)
-            self.assertEqual(without_addresses(now), without_addresses(render(values, chart=support.RELEASED_CHART)))
+            self.assertEqual(render(values), render(values, chart=support.RELEASED_CHART))
 
     def test_every_release_with_authentication_has_chosen_its_acls(self) -> None:
         transition = {**OPEN, "tls": {"secret": "tls"}, "config": {"security.authentication": True}}

@@ -44,7 +44,8 @@ std::vector<std::string> Seeds() {
   const std::string all(std::istreambuf_iterator<char>(file), {});
   CHECK(!all.empty());
   const std::string settings = std::string("node:\n  id: 2\n") + kBetween +
-                               "raft.heartbeat_ms=100" + kBetween + "cluster.founders=1@a:1,2@b:2";
+                               "raft.heartbeat_ms=100" + kBetween +
+                               "cluster.seed_nodes=1@a:1,2@b:2";
   return {all,
           server::ConfigToText({}),
           settings,
@@ -52,7 +53,7 @@ std::vector<std::string> Seeds() {
           "security: {authentication: on, super_users: ['User:CN=a,O=b', User:c]}\n"
           "kafka.listeners: [{name: a, listen: h:1, advertised: i:2, protocol: SSL}, SSL://h:3]\n",
           "kafka: {listen: '[::1]:9092', advertised: h:1}\nlog: {level: debug}\n",
-          "cluster:\n  founders:\n    - {id: 1, address: a:1}\n    - {id: 2, address: b:2}\n"};
+          "cluster:\n  seed_nodes:\n    - {id: 1, address: a:1}\n    - {id: 2, address: b:2}\n"};
 }
 
 }  // namespace jangada::fuzz

@@ -256,7 +256,7 @@ class MistakesTest(CliTest):
         self.assertIn("kafka.max_connections", self.ends("kafka.max_connections=many"))
         said = self.ends("raft.heartbeat_ms=500", "raft.election_timeout_ms=600")
         self.assertIn("raft.election_timeout_ms", said)
-        said = self.ends("node.id=4", f"cluster.founders=1@127.0.0.1:{self.port('peer', 1)}")
+        said = self.ends("node.id=4", f"cluster.seed_nodes=1@127.0.0.1:{self.port('peer', 1)}")
         self.assertIn("cluster.join", said)
         config = self.folder / "wrong.yaml"
         config.write_text("grpc:\n  lisen: 127.0.0.1:7\n")

@@ -116,8 +116,8 @@ class ReleasedNodesTest(StatusCase):
         self.await_status(None, '3 of 3 nodes up, 6 partitions"')
         self.cluster.kill(3)
         down = self.await_status("node_down", ": 6 partitions ")  # releases word the rest differently
-        self.assertRegex(down["what"], r"^node 3 (is|has been) down")
-        self.assertEqual(down["since"] is None, level == 1, "nodes of feature level 1 report no time")
+        self.assertRegex(down["what"], r"^node 3 has been down")
+        self.assertIsNotNone(down["since"])
         self.cluster.start(3)
         self.await_status(None, "upgrade_unfinished" if level < NEWEST_LEVEL else "3 of 3 nodes up")
         self.cluster.pause(2)

@@ -96,10 +96,10 @@ void TestCluster::Start(int node, const std::vector<std::string>& more_settings)
   const Ports& ports = ports_.at(node);
   const auto local = [](int port) { return "127.0.0.1:" + std::to_string(port); };
   std::vector<std::string> settings{
-      "data_dir=" + data_dir(node),       "node.id=" + std::to_string(node),
-      "cluster.founders=" + SeedNodes(),  "grpc.listen=" + local(ports.grpc),
-      "peer.listen=" + local(ports.peer), "kafka.listen=" + local(ports.kafka),
-      "http.listen=" + local(ports.http), "trash.min_free_bytes=0",
+      "data_dir=" + data_dir(node),        "node.id=" + std::to_string(node),
+      "cluster.seed_nodes=" + SeedNodes(), "grpc.listen=" + local(ports.grpc),
+      "peer.listen=" + local(ports.peer),  "kafka.listen=" + local(ports.kafka),
+      "http.listen=" + local(ports.http),  "trash.min_free_bytes=0",
   };
   if (node != 3) settings.push_back("shards=" + std::to_string(node + 1));  // the nodes differ
   if (node > seed_nodes_) settings.push_back("cluster.join=true");

@@ -46,7 +46,7 @@ class SickCluster(Cluster):
 
     def settings_of(self, number: int) -> list[str]:
         founders = ",".join(f"{one}@{address}" for one, address in self._peers.items())
-        return [*self.settings, f"cluster.founders={founders}", f"peer.advertised={self._peers[number]}",
+        return [*self.settings, f"cluster.seed_nodes={founders}", f"peer.advertised={self._peers[number]}",
                 f"kafka.advertised={self.brokers[number].address}"]
 
     def sound_nodes(self) -> list[int]:

@@ -174,7 +174,7 @@ class JoinTest(MachinesCase):
 
     def test_a_seed_node_moves_in_its_own_list(self) -> None:
         (machine,) = self.machines(1, started=0)
-        machine.config.write_text("cluster:\n  founders:\n    - {id: 1, address: 127.0.0.1:6092}\n"
+        machine.config.write_text("cluster:\n  seed_nodes:\n    - {id: 1, address: 127.0.0.1:6092}\n"
                                   "    - {id: 11, address: 127.0.0.1:6093}\nkafka.listen: 0.0.0.0:9\n", "utf-16")
         self.refused(machine, 5, "kafka.listen: 0.0.0.0:9 is open to other machines", "listen", "127.0.0.2")
         machine.config.write_text(machine.config.read_text("utf-16") + "allow_anonymous: true\n", "utf-16")

@@ -88,14 +88,14 @@ class ClusterScriptTest(unittest.TestCase):
             self.assertTrue((self.dir / f"node-{node}/data/serving").exists())
             self.assertEqual(self.state(node), "running")
 
-    def test_nodes_get_the_documented_ports_and_the_same_founders(self):
+    def test_nodes_get_the_documented_ports_and_the_same_seed_nodes(self):
         self.done("start", "--nodes", "2", "--set", "raft.heartbeat_ms=50")
         arguments = (self.dir / "node-2/data/arguments").read_text().split("\n")
         for expected in ("node.id=2", f"kafka.listen=127.0.0.1:{9093 + self.offset}",
                          f"grpc.listen=127.0.0.1:{7093 + self.offset}",
                          f"peer.listen=127.0.0.1:{6093 + self.offset}",
                          f"http.listen=127.0.0.1:{8093 + self.offset}", "raft.heartbeat_ms=50",
-                         f"cluster.founders=1@127.0.0.1:{6092 + self.offset},2@127.0.0.1:{6093 + self.offset}"):
+                         f"cluster.seed_nodes=1@127.0.0.1:{6092 + self.offset},2@127.0.0.1:{6093 + self.offset}"):
             self.assertIn(expected, arguments)
 
     def test_kill_pause_resume_and_restart_reach_the_right_node(self):

@@ -141,7 +141,7 @@ Status CheckSoundCopiesStay(const Context& context, const Layout& layout,
   std::set<int32_t> damaged;
   for (const auto& [id, node] : layout.nodes) {
     if (!node.view.live) continue;
-    const auto found = calls.Scrub(node.view, /*start=*/false);  // older nodes lack the call
+    const auto found = calls.Scrub(node.view, /*start=*/false);
     if (found.ok() && found->waiting_entries > 0) damaged.insert(id);
   }
   const auto is_damaged = [&damaged](int32_t node) { return damaged.contains(node); };
@@ -164,15 +164,9 @@ Status SetReplicationFactor(const Context& context, const std::string& topic, in
       now.partitions, [&](const auto& one) { return std::ssize(one.replicas) == replicas; });
   if (!is_current) return {};
   // Also if the topic has that number: a partition that was moved by hand may ask for another.
-  Status set = context.client.AlterTopicConfigs(
+  const Status set = context.client.AlterTopicConfigs(
       topic, {.set = {{"replication.factor", std::to_string(replicas)}}}, context.timeout_ms);
-  if (set.ok() || now.replication_factor == replicas) return {};
-  TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
-  constexpr uint32_t kLevel = 6;  // older programs take the key for a misspelt config
-  if (cluster.feature_level >= kLevel) return set;
-  return Error{ErrorCode::kFailedPrecondition,
-               "this cluster cannot lower the number after nodes were removed; upgrade all nodes "
-               "and run `jangada cluster finalize-upgrade`"};
+  return now.replication_factor == replicas ? Status() : set;
 }
 
 }  // namespace

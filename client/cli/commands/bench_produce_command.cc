@@ -10,11 +10,11 @@
 #include <random>
 #include <utility>
 
+#include "client/admin/trash.h"
 #include "client/cli/bench/bench.h"
 #include "client/cli/bench/bench_options.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/producing.h"
-#include "client/cli/commands/trash_command.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
 #include "client/cli/parser/values.h"
@@ -261,7 +261,7 @@ Status BenchProduce(const Context& context, ProduceBenchOptions options) {
   const BenchReport report = Drive(context, &plan, &error);
   Status deleted;
   if (own_topic && !options.keep) {
-    deleted = EraseTopic(context, options.topic);
+    deleted = TrashCalls{context.client, context.timeout_ms}.Erase(options.topic);
   }
   TRY(context.output.Print(context.output.json ? json::Bench(report) : TextOf(report)));
   if (error) return *error;

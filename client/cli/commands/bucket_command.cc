@@ -86,10 +86,9 @@ Error DamagedBackup(const BackupCalls& calls) {
   const Result<v1::DescribeBackupResponse> backup = calls.Describe();
   const bool owns = backup.ok() && backup->state() == v1::DescribeBackupResponse::RUNNING;
   return {ErrorCode::kFailedPrecondition,
-          owns ? "the backup is damaged. The cluster now uploads again what its disks still hold "
-                 "(during an upgrade, once that is finalized); verify again in a minute. Put other "
-                 "objects back "
-                 "from a copy, or give their records up with `jangada topic trim`"
+          owns ? "the backup is damaged. The cluster now uploads again what its disks still hold; "
+                 "verify again in a minute. Put other objects back from a copy, or give their "
+                 "records up with `jangada topic trim`"
                : "the backup is damaged; put those objects back from a copy, or verify it at the "
                  "cluster that owns it, which then uploads them again"};
 }

@@ -211,8 +211,8 @@ class Join {
 
   Status CheckTrashIsEmpty(Client& local, const std::string& how) const {
     const Result<TrashView> trash = TrashCalls{local, context_.timeout_ms}.List();
-    if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
-    if (!trash.ok() || trash->topics.empty()) return {};
+    if (!trash.ok()) return trash.error();
+    if (trash->topics.empty()) return {};
     return Refusal("this machine's node has " +
                    Counted(std::ssize(trash->topics), "deleted topic") + " (" +
                    trash->topics.back().name + (trash->topics.size() > 1 ? ", ..." : "") +

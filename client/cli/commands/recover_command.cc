@@ -94,7 +94,6 @@ std::string LossTable(const v1::RecoveryPlan& plan, bool color) {
                        : has_offsets        ? "records, perhaps commands"
                                             : "no record, perhaps commands";
     const char* fate = loss.give_up()          ? "given up"
-                       : !CanBeGivenUp(range)  ? "cannot be given up before an upgrade"
                        : range.stops_replica() ? "stops the partition"
                                                : "stays unreadable";
     table.Add({loss.topic() + "/" + std::to_string(loss.partition()),

@@ -117,7 +117,7 @@ Status Verdict(const std::vector<NodeScrub>& scrubs) {
       return Error{ErrorCode::kFailedPrecondition,
                    name +
                        " has damaged entries that wait for a sound copy; start every node that is "
-                       "down, or upgrade older ones, and the repair goes on by itself"};
+                       "down, and the repair goes on by itself"};
     }
     if (state.unchecked_replicas > 0) {
       return Error{ErrorCode::kFailedPrecondition,

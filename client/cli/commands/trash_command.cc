@@ -30,9 +30,9 @@ Option DeletedTopicArgument(std::string* name) {
 /// The question says whether the deletion can be undone, which only the cluster knows.
 Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
   if (context.assume_yes) return {};
-  const Result<TrashView> trash = options.purge ? TrashView() : TrashCallsOf(context).List();
-  if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
-  const bool is_permanent = !trash.ok() || trash->retention_ms == 0;
+  TRY_ASSIGN(const TrashView trash,
+             options.purge ? Result<TrashView>(TrashView()) : TrashCallsOf(context).List());
+  const bool is_permanent = trash.retention_ms == 0;
   if (!is_permanent && !MayAsk(context)) return {};
   const Result<int64_t> records = CountRecords(context, options.name);
   if (!records.ok() && records.error().code == ErrorCode::kUnknownTopic) return records.error();
@@ -42,19 +42,18 @@ Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
                        [&records] { return !records.ok() || *records > 0; });
   }
   return Confirm(context, question + " (`jangada topic undelete` works for " +
-                              DurationText(trash->retention_ms) + ", while the disks have space)?");
+                              DurationText(trash.retention_ms) + ", while the disks have space)?");
 }
 
 /// False also where the cluster does not say.
 bool HasNoTrash(const Context& context) {
   const Result<TrashView> trash = TrashCallsOf(context).List();
-  if (!trash.ok()) return trash.error().code == ErrorCode::kUnsupportedVersion;
-  return trash->retention_ms == 0 && trash->topics.empty();
+  return trash.ok() && trash->retention_ms == 0 && trash->topics.empty();
 }
 
 Status DeleteTopic(const Context& context, const TrashOptions& options) {
   TRY(ConfirmDeletion(context, options));
-  TRY(options.purge ? EraseTopic(context, options.name)
+  TRY(options.purge ? TrashCallsOf(context).Erase(options.name)
                     : context.client.DeleteTopic(options.name, context.timeout_ms));
   const bool permanently = options.purge || (!context.output.json && HasNoTrash(context));
   return Answer(context, json::DeletedTopic(options.name),
@@ -65,9 +64,7 @@ Status ListTrash(const Context& context) {
   TRY_ASSIGN(const TrashView trash, TrashCallsOf(context).List());
   if (context.output.json) return context.output.Print(json::Trash(trash));
   if (trash.retention_ms == 0 && trash.topics.empty()) {
-    return context.output.Print(
-        "deleted topics are erased at once: trash.retention_ms is 0, or an upgrade is not "
-        "finalized\n");
+    return context.output.Print("deleted topics are erased at once: trash.retention_ms is 0\n");
   }
   Table table({"TOPIC", "PARTITIONS", "REPLICAS", "DELETED", "EXPIRES", "ID"});
   for (const TrashView::Topic& topic : trash.topics) {
@@ -78,16 +75,7 @@ Status ListTrash(const Context& context) {
 }
 
 Status UndeleteTopic(const Context& context, const TrashOptions& options) {
-  const Status undeleted =
-      TrashCallsOf(context).Undelete(options.name, Trimmed(options.id), options.new_name);
-  // The node's advice would be to finalize the upgrade, which cannot be taken back and won't help.
-  if (!undeleted.ok() && undeleted.error().code == ErrorCode::kFailedPrecondition &&
-      HasNoTrash(context)) {
-    return Error{ErrorCode::kFailedPrecondition,
-                 "until an upgrade is finalized, deleted topics are erased at once; restore '" +
-                     options.name + "' from a backup"};
-  }
-  TRY(undeleted);
+  TRY(TrashCallsOf(context).Undelete(options.name, Trimmed(options.id), options.new_name));
   const bool renamed = !options.new_name.empty();
   return Answer(context, json::UndeletedTopic(renamed ? options.new_name : options.name),
                 "undeleted topic " + options.name + (renamed ? " as " + options.new_name : ""));
@@ -104,12 +92,6 @@ Status PurgeTopic(const Context& context, const TrashOptions& options) {
 
 }  // namespace
 
-Status EraseTopic(const Context& context, const std::string& name) {
-  Status erased = TrashCallsOf(context).Erase(name);
-  if (erased.ok() || erased.error().code != ErrorCode::kUnsupportedVersion) return erased;
-  return context.client.DeleteTopic(name, context.timeout_ms);  // such a cluster has no trash
-}
-
 Command DeleteTopicRow() {
   const auto options = std::make_shared<TrashOptions>();
   return {
@@ -118,8 +100,7 @@ Command DeleteTopicRow() {
       .more =
           "The topic is gone for clients at once, and its name is free. Its records stay in the "
           "trash for a day (trash.retention_ms) while the disks have space; until then `jangada "
-          "topic undelete` brings it back. A cluster that is upgraded from the first release has "
-          "no trash until its upgrade is finalized. Asks first on a terminal. Without one, "
+          "topic undelete` brings it back. Asks first on a terminal. Without one, "
           "it needs --yes to delete records permanently.",
       .arguments = {TopicArgument(&options->name)},
       .options = {{.names = "--purge",

@@ -1,9 +1,6 @@
 // jangada topic delete | trash | undelete | purge: rows of TopicCommands.
 #pragma once
 
-#include <string>
-
-#include "client/cli/context.h"
 #include "client/cli/parser/command.h"
 
 namespace jangada::client {
@@ -12,8 +9,5 @@ Command DeleteTopicRow();
 Command TrashRow();
 Command UndeleteTopicRow();
 Command PurgeTopicRow();
-
-/// Deletes a topic permanently, also in a cluster of older programs.
-Status EraseTopic(const Context& context, const std::string& name);
 
 }  // namespace jangada::client

@@ -40,11 +40,10 @@ struct WaitOptions {
 
 /// A deleted topic comes back with every record only if its replicas keep them, too.
 Result<std::vector<std::string>> WhatIsMissingInTrash(const Context& context, int64_t timeout_ms) {
-  const auto trash = TrashCalls{context.client, timeout_ms}.List(/*check_replicas=*/true);
+  TrashCalls calls{context.client, timeout_ms};
+  TRY_ASSIGN(const TrashView trash, calls.List(/*check_replicas=*/true));
   std::vector<std::string> missing;
-  if (!trash.ok() && trash.error().code == ErrorCode::kUnsupportedVersion) return missing;
-  if (!trash.ok()) return trash.error();
-  for (const TrashView::Topic& topic : trash->topics) {
+  for (const TrashView::Topic& topic : trash.topics) {
     if (topic.lagging_partitions.empty()) continue;
     missing.push_back("the deleted topic " + topic.name + " has not caught up in " +
                       Counted(std::ssize(topic.lagging_partitions), "partition") +

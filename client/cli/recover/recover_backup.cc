@@ -45,24 +45,21 @@ class FirstLostOffsets {
       if (controller && survey.node_id() != *controller) continue;
       for (const v1::SurveyedPartition& partition : survey.partitions()) {
         const auto lost = by_group.find(partition.group_id());
-        const std::string& id = partition.topic_id();
         int64_t& offset =
-            known_.try_emplace({id.empty() ? partition.topic() : id, partition.partition()}, kNone)
-                .first->second;
+            known_.try_emplace({partition.topic_id(), partition.partition()}, kNone).first->second;
         if (lost != by_group.end()) offset = lost->second;
       }
     }
   }
 
   int64_t Of(const v1::RestorePlan::Topic& topic, int32_t partition) const {
-    auto found = known_.find({topic.topic_id(), partition});
-    if (found == known_.end()) found = known_.find({topic.name(), partition});
+    const auto found = known_.find({topic.topic_id(), partition});
     if (found != known_.end()) return found->second;
     return forgets_partitions_ ? 0 : kNone;
   }
 
  private:
-  /// By the topic's id, since a topic may have been created again. Older nodes give only its name.
+  /// By the topic's id, since a topic may have been created again.
   std::map<std::pair<std::string, int32_t>, int64_t> known_;
   /// The controller goes on from a log that may lack the newest partitions.
   bool forgets_partitions_ = false;

@@ -24,11 +24,9 @@ Status CheckCopy(RecoveryCalls* calls, const std::string& address,
   request.set_group_id(replica.group_id());
   request.set_last_index(replica.last().index());
   do {
-    const Result<uint64_t> next = calls->CheckReplica(address, request, kCheckStepMs);
-    if (!next.ok() && next.error().code == ErrorCode::kUnsupportedVersion) return {};
-    if (!next.ok()) return next.error();
+    TRY_ASSIGN(const uint64_t next, calls->CheckReplica(address, request, kCheckStepMs));
     if (stop.requested()) return Interrupted();
-    request.set_first_index(*next);
+    request.set_first_index(next);
   } while (request.first_index() != 0);
   return {};
 }

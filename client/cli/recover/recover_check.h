@@ -13,8 +13,7 @@
 namespace jangada::client {
 
 /// Has every copy read of each group that `draft` continues, and answers the surveys once the nodes
-/// have repaired from each other what they can. A node of an older release checks nothing. `show`
-/// gets lines of progress.
+/// have repaired from each other what they can. `show` gets lines of progress.
 Result<std::vector<v1::SurveyResponse>> CheckCopies(
     RecoveryCalls* calls, Surveyor* surveyor, const v1::RecoveryPlan& draft,
     const std::vector<v1::SurveyResponse>& surveys, const StopSignal& stop,

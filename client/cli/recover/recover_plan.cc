@@ -315,8 +315,7 @@ class RecoveryPlanner {
       loss->set_topic(one.partition->topic());
       loss->set_partition(one.partition->partition());
       *loss->mutable_range() = range;
-      const bool is_wanted = IsGivenUp(one) || (range.stops_replica() && !needs_name);
-      loss->set_give_up(is_wanted && CanBeGivenUp(range));
+      loss->set_give_up(IsGivenUp(one) || (range.stops_replica() && !needs_name));
     }
   }
 
@@ -425,10 +424,6 @@ bool ChangesAnything(const v1::RecoveryPlan& plan) {
 std::string NameOf(const v1::PlannedGroup& group) {
   if (group.group_id() == 0) return "the controller";
   return "partition " + std::to_string(group.partition()) + " of " + group.topic();
-}
-
-bool CanBeGivenUp(const v1::LostRange& range) {
-  return range.only_batches() || range.first_index() != 0;
 }
 
 std::string NameOf(const v1::PlannedLoss& loss) {

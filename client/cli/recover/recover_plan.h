@@ -35,9 +35,6 @@ Result<v1::RecoveryPlan> MakePlan(const std::vector<v1::SurveyResponse>& surveys
 /// Whether there is anything to do but to look at what is lost.
 bool ChangesAnything(const v1::RecoveryPlan& plan);
 
-/// False: an older program has reported entries that may have been commands.
-bool CanBeGivenUp(const v1::LostRange& range);
-
 /// "the controller", "partition 3 of events"
 std::string NameOf(const v1::PlannedGroup& group);
 /// "offsets 100 to 199 of events/3"

@@ -1,7 +1,7 @@
 // CatchUpWatch: tells from successive looks at partitions which replicas have caught up: those that
 // hold what the best replica held at the first look or a later one. A replica that is far behind
 // gets later goals, so that it is near the end when it passes. A leader's own verdict will not do:
-// it gives a replica only a moment, and older programs tolerate a lag of 100 entries. Pure.
+// it gives a replica only a moment. Pure.
 #pragma once
 
 #include <cstdint>

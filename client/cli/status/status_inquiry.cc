@@ -1,7 +1,6 @@
 #include "client/cli/status/status_inquiry.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <ctime>
 #include <future>
 #include <map>
@@ -10,62 +9,16 @@
 #include <tuple>
 
 #include "client/cli/output/output.h"
-#include "client/cli/output/partition_report.h"
 #include "client/core.h"
 #include "client/waits.h"
-#include "jangada/v1/admin.pb.h"
 #include "jangada/v1/status.pb.h"
 #include "server/diagnosis/cause_list.h"
 #include "server/diagnosis/diagnose.h"
-#include "server/diagnosis/partition_classes.h"
 
 namespace jangada::client {
 namespace {
 
-using diagnosis::kUnknownAge;
 using diagnosis::Probe;
-
-/// What a node of the first release tells, as a report: it knows no times.
-v1::NodeReport ReportOf(const v1::DescribeClusterResponse& cluster) {
-  v1::NodeReport report;
-  report.set_node_id(cluster.node_id());
-  if (!cluster.nodes().empty()) report.set_cluster_id(cluster.cluster_id());
-  report.set_controller(cluster.controller_node_id());
-  report.set_uptime_ms(kUnknownAge);
-  for (const v1::Node& node : cluster.nodes()) {
-    v1::NodeReport::Member& member = *report.add_members();
-    member.set_node_id(node.node_id());
-    member.set_grpc_address(node.grpc_address());
-    member.set_connected(node.live());
-    member.set_disk_free_bytes(node.disk_free_bytes());
-    member.set_clock_ahead_ms(node.clock_ahead_ms());
-    if (!node.live()) member.set_unheard_for_ms(kUnknownAge);
-    if (node.grpc_address().empty()) member.set_unregistered_for_ms(kUnknownAge);
-    if (node.draining()) member.set_stopping_for_ms(kUnknownAge);
-    if (node.disk_full()) member.set_disk_full_for_ms(kUnknownAge);
-    if (node.disk_stalled_ms() > 0) member.set_disk_hung_for_ms(node.disk_stalled_ms());
-    if (node.refilling_replicas() > 0) member.set_repairing_for_ms(kUnknownAge);
-    if (std::abs(node.clock_ahead_ms()) > kClockIsOffMs) member.set_clock_wrong_for_ms(kUnknownAge);
-  }
-  return report;
-}
-
-diagnosis::PartitionClasses::State StateOf(const v1::PartitionState& partition) {
-  diagnosis::PartitionClasses::State state{
-      .replicas = {partition.desired_replicas().begin(), partition.desired_replicas().end()},
-      .replication_factor = partition.desired_replicas_size(),
-      .leader = partition.from_leader() ? partition.leader_node_id() : 0,
-      .moving = partition.reassigning()};
-  for (const auto& problem : partition.problems()) {
-    const bool damaged = problem.condition() == v1::REPLICA_REFILLING;
-    (damaged ? state.damaged : state.lagging).push_back(problem.node_id());
-  }
-  // Short although every replica is in sync: it should have more of them.
-  if (partition.health() == v1::PARTITION_SHORT_OF_REPLICAS && partition.problems().empty()) {
-    ++state.replication_factor;
-  }
-  return state;
-}
 
 /// The greater, the more the node knows of its cluster.
 auto RankOf(const v1::NodeReport& report) {
@@ -135,13 +88,8 @@ class Inquiry {
   }
 
   Probe Ask(const std::string& address, Status* refusal) {
-    Reply<v1::NodeReport> report =
+    const Reply<v1::NodeReport> report =
         channels_.Call<v1::NodeReport>({address, probe_ms_}, v1::GetNodeReportRequest());
-    if (!report.ok() && report.failure().error.code == ErrorCode::kUnsupportedVersion) {
-      const auto cluster = channels_.Call<v1::DescribeClusterResponse>(
-          {address, probe_ms_}, v1::DescribeClusterRequest());
-      report = cluster.ok() ? Reply(ReportOf(cluster.value())) : cluster.failure();
-    }
     if (report.ok()) return {.caller_reach = v1::REACH_ANSWERED, .report = report.value()};
     const Failure& failure = report.failure();
     // A node that has not loaded its users yet answers kUnavailable.
@@ -185,9 +133,7 @@ class Inquiry {
       const Probe& probe = evidence.probes[member.node_id()] = ProbeOf(member);
       (*request.mutable_caller_reach())[member.node_id()] = probe.caller_reach;
     }
-    if (view().uptime_ms() == kUnknownAge) {
-      AddPartitions(evidence.view);
-    } else if (!view().cluster_id().empty()) {  // else it knows no address to ask at
+    if (!view().cluster_id().empty()) {  // else it knows no address to ask at
       const auto answer = channels_.Call<v1::GetStatusResponse>({best_, MsLeft()}, request);
       if (answer.ok()) return answer.value();
     }
@@ -246,17 +192,6 @@ class Inquiry {
     status.mutable_causes()->Swap(&causes);
     status.set_healthy(false);
     status.mutable_summary()->replace(0, status.summary().find(':'), "failing");
-  }
-
-  /// A node of the first release asks each partition's leader.
-  void AddPartitions(v1::NodeReport& report) {
-    const auto answer = channels_.Call<v1::DescribePartitionsResponse>(
-        {best_, MsLeft()}, v1::DescribePartitionsRequest());
-    if (!answer.ok()) return;
-    diagnosis::PartitionClasses classes(report);
-    for (const v1::PartitionState& partition : answer.value().partitions()) {
-      classes.Add(partition.topic(), StateOf(partition));
-    }
   }
 
   const int64_t probe_ms_;

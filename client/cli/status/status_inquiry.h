@@ -1,6 +1,6 @@
 // How `jangada status` gets its answer: it asks every node that it can learn of, and has the one
-// that sees most of the cluster name the causes. Where that node runs the first release, or none
-// answers, the same rules are applied here. Blocks; one thread.
+// that sees most of the cluster name the causes. Where that node cannot, or none answers, the same
+// rules are applied here. Blocks; one thread.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace jangada::client {
 
 struct InquiredStatus {
   v1::GetStatusResponse causes;
-  /// None: the cluster has no bucket, or the node is older or did not answer in time.
+  /// None: the cluster has no bucket, or the node did not answer in time.
   std::optional<v1::DescribeBackupResponse> backup = {};
 };
 

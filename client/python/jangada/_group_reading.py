@@ -78,10 +78,6 @@ class GroupReading(Reading):
                     yield from deserializers.apply(item) if deserializers else [item]
         except Exception as failure:
             error = self._nodes.explain(failure)
-            # A node of 0.5.0 or earlier gives no reason, and names the topic only in its words.
-            if error.code == "PERMISSION_DENIED" and error.topic is None and not error.reason:
-                denied = (where for where in self._positions if f"topic '{where.topic}'" in str(error))
-                error.topic, error.partition = next(denied, (None, None))
             culprits = [where for where in self._positions if where.topic == error.topic
                         and (error.code in _ABOUT_TOPICS or error.partition in (None, where.partition))]
             yield Setback(error, culprits or list(self._positions), list(self._positions), self._patience)

@@ -2,9 +2,7 @@
 
 import threading
 import time
-from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TypeVar
 
 from . import _ending
 from ._accumulator import aborted
@@ -12,7 +10,6 @@ from ._consumer import Subscription
 from ._delivery import wait_for_producer
 from ._errors import LOG, JangadaError, from_failures
 from ._holding import Progress
-from ._node import Node
 from ._nodes import PAUSE_SECONDS, Nodes
 from ._partition_queue import Identity
 from ._sender import Sender
@@ -20,8 +17,6 @@ from ._waiting import BLOCKING, Deadline, Signal, Waiter, run, start_thread
 from .v1 import transaction_pb2
 
 ABORT_SECONDS = 1.0  # a close waits at least so long for its abort, which readers need
-
-T = TypeVar("T")
 
 
 def _none_is_open() -> JangadaError:
@@ -48,14 +43,6 @@ class _Coordinator:
         self._identity: transaction_pb2.ProducerIdentity | None = None
         self._owed: _Decision | None = None
 
-    def _call(self, attempt: Callable[[Node, float], T]) -> T:
-        try:
-            return self._nodes.call(attempt)
-        except JangadaError as error:
-            if error.code == "UNIMPLEMENTED":
-                raise JangadaError("these nodes have no transactions; upgrade them", error.code) from None
-            raise
-
     def prepare(self) -> Identity:
         """The identity for the next transaction."""
         with self._lock:
@@ -63,7 +50,8 @@ class _Coordinator:
             if self._identity is None:
                 request = transaction_pb2.InitTransactionsRequest(transactional_id=self._id,
                                                                   transaction_timeout_ms=self._timeout_ms)
-                self._identity = self._call(lambda node, left: node.transactions.Init(request, timeout=left)).producer
+                answer = self._nodes.call(lambda node, left: node.transactions.Init(request, timeout=left))
+                self._identity = answer.producer
             return Identity(self._identity.producer_id, self._identity.producer_epoch)
 
     def stage(self, identity: Identity, progress: Progress) -> None:
@@ -72,7 +60,7 @@ class _Coordinator:
             generation=progress.generation, offsets=progress.messages(),
             producer=transaction_pb2.ProducerIdentity(producer_id=identity.producer_id, producer_epoch=identity.epoch))
         try:
-            answer = self._call(lambda node, seconds: node.transactions.CommitOffsets(request, timeout=seconds))
+            answer = self._nodes.call(lambda node, left: node.transactions.CommitOffsets(request, timeout=left))
         except JangadaError as error:
             if error.retriable or error.code in ("FAILED_PRECONDITION", "UNKNOWN_PRODUCER", "TRANSACTION_ABORTED"):
                 raise aborted(error) from None
@@ -135,7 +123,7 @@ class _Coordinator:
                     raise
 
     def _end(self, request: transaction_pb2.EndTransactionRequest) -> transaction_pb2.ProducerIdentity:
-        return self._call(lambda node, seconds: node.transactions.End(request, timeout=seconds)).producer
+        return self._nodes.call(lambda node, seconds: node.transactions.End(request, timeout=seconds)).producer
 
 
 class Transactions:

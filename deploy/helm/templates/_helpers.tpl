@@ -2,7 +2,7 @@
 Names, labels and pod settings that several templates share.
 
 `helm upgrade --reuse-values` brings the defaults of the installed chart, not of this one. So any template must expect
-that a value which an earlier chart lacked is nil, as in (.Values.rollout).strategy.
+that a value which the last release's chart lacked is nil, and read it as (.Values.section).key.
 */}}
 
 {{/* Short enough for the longest suffix, and for the labels that a StatefulSet derives from it. */}}

@@ -2,7 +2,7 @@
 
 {{/* As YAML: `options` of the server, its `env`, and the `sources` of the volume at /etc/jangada-bucket. */}}
 {{- define "jangada.objectStorage" -}}
-{{- $bucket := .Values.objectStorage | default dict -}}
+{{- $bucket := .Values.objectStorage -}}
 {{- $options := dict -}}
 {{- $env := list -}}
 {{- $sources := list -}}
@@ -30,7 +30,7 @@
 
 {{/* Mistakes in the value `objectStorage` that the schema could not explain. It renders nothing. */}}
 {{- define "jangada.checkObjectStorage" -}}
-{{- $bucket := .Values.objectStorage | default dict -}}
+{{- $bucket := .Values.objectStorage -}}
 {{- $role := ($bucket.webIdentity).roleArn -}}
 {{- if not $bucket.url -}}
   {{- range $name, $value := merge (pick $bucket "endpoint" "region" "ca" "credentials") (dict "webIdentity.roleArn" $role) -}}

@@ -10,7 +10,7 @@ the StatefulSet gets the strategy OnDelete: no pod is stopped, and a pod that is
 {{- define "jangada.heldBy" -}}
 {{- $name := include "jangada.name" . -}}
 {{- $live := dict -}}
-{{- if eq ((.Values.rollout).strategy | default "auto") "auto" -}}
+{{- if eq (.Values.rollout.strategy | default "auto") "auto" -}}
   {{- $live = lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- end -}}
 {{- if $live -}}

@@ -48,7 +48,7 @@
 {{- if not (or (kindIs "string" .Values.image.tag) (kindIs "invalid" .Values.image.tag)) -}}
 {{- fail "image.tag was read as a number, which may drop digits: put it in quotes, or use --set-string." -}}
 {{- end -}}
-{{- if and (.Values.prometheusRule).enabled (not .Values.serviceMonitor.enabled) -}}
+{{- if and .Values.prometheusRule.enabled (not .Values.serviceMonitor.enabled) -}}
 {{- fail "The rules of prometheusRule ask for the labels that the chart's ServiceMonitor gives: set serviceMonitor.enabled=true." -}}
 {{- end -}}
 {{- include "jangada.checkOidc" . -}}

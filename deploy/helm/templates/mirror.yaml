@@ -1,4 +1,4 @@
-{{- if (.Values.mirror).sourceSecret }}
+{{- if .Values.mirror.sourceSecret }}
 {{- $tls := include "jangada.tlsSecret" . }}
 # `jangada mirror run`. It keeps no state, and two of it do no harm. With TLS it logs in with the nodes' certificate.
 apiVersion: apps/v1

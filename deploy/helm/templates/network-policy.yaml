@@ -1,4 +1,4 @@
-{{- if (.Values.networkPolicy).enabled }}
+{{- if .Values.networkPolicy.enabled }}
 {{- $ports := include "jangada.ports" . | fromYaml }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -26,7 +26,7 @@ spec:
               {{- include "jangada.labels" . | nindent 14 }}
               app.kubernetes.io/component: first-user
     {{- end }}
-    {{- if (.Values.mirror).sourceSecret }}
+    {{- if .Values.mirror.sourceSecret }}
     - ports: [{port: {{ $ports.grpc }}}]
       from:
         - podSelector:

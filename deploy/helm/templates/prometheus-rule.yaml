@@ -1,5 +1,5 @@
 {{- /* files/prometheus-alerts.yml is a copy of deploy/prometheus-alerts.yml, because a chart reads only its own directory. */ -}}
-{{- if (.Values.prometheusRule).enabled }}
+{{- if .Values.prometheusRule.enabled }}
 {{- $name := include "jangada.name" . }}
 {{- $values := .Values.prometheusRule }}
 {{- $scope := printf "namespace=%q, service=\"%s-nodes\"" .Release.Namespace $name }}

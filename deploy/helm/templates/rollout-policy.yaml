@@ -2,7 +2,7 @@
 Guards in the API server, for what _rollout.tpl cannot see. The first refuses a change that would begin a rollout while a
 pod is down, whichever tool makes it. The second pauses a rollout during which a pod fails.
 */ -}}
-{{- if (.Values.rollout).admissionPolicy }}
+{{- if .Values.rollout.admissionPolicy }}
 {{- $name := include "jangada.name" . }}
 {{- $policy := printf "%s.%s.rollout" .Release.Namespace $name }}
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,6 +1,6 @@
 {{- $name := include "jangada.name" . -}}
 {{- $pod := include "jangada.nodePod" . -}}
-{{- $strategy := (.Values.rollout).strategy | default "auto" -}}
+{{- $strategy := .Values.rollout.strategy | default "auto" -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -303,12 +303,11 @@ TEST_F(DiagnoseTest, GroupsAreUnmeasuredUntilReportsCoverAllCoordinators) {
   EXPECT_FALSE(Ask().groups_unmeasured());
 }
 
-TEST_F(DiagnoseTest, AnOlderProgramWithoutAReportIsNoCause) {
+TEST_F(DiagnoseTest, AMissingReportAloneIsNoCause) {
   evidence_.probes[3].report.reset();
   EXPECT_EQ(Causes(), "");
-  Seen(1, 3).set_disk_full_for_ms(kUnknownAge);
+  Seen(1, 3).set_disk_full_for_ms(0);
   EXPECT_EQ(Causes(), "WARNING disk_full 3");
-  EXPECT_FALSE(Ask().causes(0).has_since_ms());
 }
 
 TEST_F(DiagnoseTest, FullDisksAreCriticalWhereTheyStopAcknowledgements) {

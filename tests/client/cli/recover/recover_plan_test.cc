@@ -73,6 +73,7 @@ class World {
     for (size_t group = 1; group < partitions_.size(); ++group) {
       v1::SurveyedPartition* partition = survey.add_partitions();
       partition->set_topic(partitions_[group].topic);
+      partition->set_topic_id("id of " + partitions_[group].topic);
       partition->set_partition(partitions_[group].partition);
       partition->set_group_id(group);
       partition->set_revision(1);
@@ -151,7 +152,6 @@ TEST(RecoverPlan, TopicsThatTheRecoveredControllerHasMissedAreOnlyInTheBackup) {
   world.Add("again", 0, {1, 2, 3});
   std::vector<v1::SurveyResponse> surveys = world.Left({3});
   const std::map<std::string, int64_t> ends = {{"again", 50}, {"new", 30}, {"trashed", 30}};
-  surveys[0].mutable_partitions(0)->set_topic_id("id of again");
   EXPECT_EQ(OnlyInBackupOf(surveys, ends), "new 20-30");
   surveys[0].mutable_partitions(0)->set_topic_id("id of a deleted topic with that name");
   EXPECT_EQ(OnlyInBackupOf(surveys, ends), "again 20-50 new 20-30");
@@ -350,7 +350,6 @@ TEST(RecoverPlan, OnlyALossWithoutRecordsThatStopsItsPartitionIsGivenUpUnnamed) 
     return PlanOf(world, {1}, options).losses(0).give_up();
   };
   const PlanOptions named{.give_up = {"events/0"}};
-  EXPECT_FALSE(gives_up(named)) << "an older program names no indices";
   range.set_first_index(5);
   range.set_last_index(5);
   EXPECT_FALSE(gives_up({}));
