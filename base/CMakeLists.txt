@@ -1,5 +1,6 @@
-jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc host_port.cc hosts_file.cc loopback.cc murmur2.cc printable.cc result.cc
-  saved_text.cc subject_spelling.cc system_authorities.cc text_file.cc utf8.cc uuid.cc version.cc)
+jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc dates.cc host_port.cc hosts_file.cc loopback.cc murmur2.cc printable.cc
+  result.cc subject_spelling.cc system_authorities.cc text.cc text_file.cc units.cc utf8.cc uuid.cc version.cc
+  PRIVATE absl::strings absl::time)
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 
 # Threads that run tasks. The core has none, hence not in jangada_base.
@@ -9,10 +10,10 @@ jangada_library(jangada_thread_executor SOURCES thread_executor.cc PUBLIC jangad
 find_package(OpenSSL 3 REQUIRED GLOBAL)
 jangada_library(jangada_x509 COLD SOURCES x509.cc PUBLIC jangada_base OpenSSL::Crypto)
 
-# Requests to an identity provider.
+# URLs, and requests to an identity provider.
 find_package(CURL 7.87 REQUIRED GLOBAL)
 find_package(nlohmann_json REQUIRED GLOBAL)
-jangada_library(jangada_oauth COLD SOURCES http_client.cc oauth.cc PUBLIC jangada_base PRIVATE CURL::libcurl nlohmann_json::nlohmann_json)
+jangada_library(jangada_oauth COLD SOURCES http_client.cc oauth.cc url.cc PUBLIC jangada_base PRIVATE CURL::libcurl nlohmann_json::nlohmann_json)
 
 if(JANGADA_CLIENT_ONLY)
   return()

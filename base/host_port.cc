@@ -5,10 +5,10 @@
 #include <cstddef>
 #include <optional>
 
+#include "base/text.h"
+
 namespace jangada {
 namespace {
-
-constexpr std::string_view kBlanks = " \t\r\n\v\f";
 
 bool IsOf(std::string_view text, std::string_view letters) {
   return text.find_first_not_of(letters) == std::string_view::npos;
@@ -25,17 +25,11 @@ std::optional<uint16_t> ParsePort(std::string_view text) {
 /// 127.1.
 bool IsWrongIpv4(std::string_view host) {
   if (!IsOf(host, "0123456789.")) return false;
-  size_t parts = 0;
-  bool all_fit = true;
-  for (;;) {
-    const size_t dot = host.find('.');
-    const std::string_view part = host.substr(0, dot);
-    all_fit = all_fit && !part.empty() && part.size() <= 3 && (part.size() < 3 || part <= "255");
-    ++parts;
-    if (dot == std::string_view::npos) break;
-    host.remove_prefix(dot + 1);
-  }
-  return parts > 4 || (parts == 4 && !all_fit);
+  const std::vector<std::string_view> parts = SplitIntoViews(host, '.');
+  const auto fits = [](std::string_view part) {
+    return part.size() <= 3 && ParseInteger(part).value_or(256) <= 255;
+  };
+  return parts.size() > 4 || (parts.size() == 4 && !std::ranges::all_of(parts, fits));
 }
 
 bool IsName(std::string_view text) {
@@ -64,10 +58,7 @@ bool IsHost(std::string_view host) {
 std::string Advice(std::string_view text) {
   const std::string usual = "write host:port with a port from 1 to 65535";
   if (text.empty()) return usual;
-  if (kBlanks.find(text.front()) != std::string_view::npos ||
-      kBlanks.find(text.back()) != std::string_view::npos) {
-    return "remove the blanks around it";
-  }
+  if (Trimmed(text) != text) return "remove the blanks around it";
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos) {
     return "write host:port without " + std::string(text.substr(0, scheme + 3));
   }

@@ -3,9 +3,7 @@
 #include <curl/curl.h>
 
 #include <array>
-#include <memory>
 
-#include "base/check.h"
 #include "base/curl.h"
 #include "base/cut_text.h"
 #include "base/invalid.h"
@@ -19,23 +17,11 @@ constexpr int kStopPollMs = 100;
 constexpr size_t kMaxQuotedBytes = 300;
 constexpr const char* kTrustAdvice = "; give its authority as oidc.ca_file or --oidc-ca";
 
-using Url = std::unique_ptr<CURLU, curl::Free<curl_url_cleanup>>;
-using Text = std::unique_ptr<char, curl::Free<curl_free>>;
-
 std::string Quoted(const std::string& url) { return Printable(CutText(url, kMaxQuotedBytes)); }
 
-/// Empty: the URL cannot be read, or lacks that part.
-std::string PartOf(const std::string& url, CURLUPart part) {
-  const Url parsed(curl_url());
-  char* value = nullptr;
-  if (curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK ||
-      curl_url_get(parsed.get(), part, &value, 0) != CURLUE_OK) {
-    return "";
-  }
-  return Text(value).get();
+bool IsLoopbackUrl(const std::string& url) {
+  return IsLoopbackHost(ParseUrl(url).value_or(Url()).host);
 }
-
-bool IsLoopbackUrl(const std::string& url) { return IsLoopbackHost(PartOf(url, CURLUPART_HOST)); }
 
 size_t Receive(char* bytes, size_t /*one*/, size_t count, void* into) {
   std::string& body = *static_cast<std::string*>(into);
@@ -79,13 +65,10 @@ CURLcode Perform(CURL* easy, const std::atomic<bool>* stop) {
 }  // namespace
 
 Status CheckUrl(const std::string& url) {
-  curl::StartLibrary();
-  if (!PartOf(url, CURLUPART_USER).empty() || !PartOf(url, CURLUPART_PASSWORD).empty()) {
-    return Invalid("a URL must not hold a user or a password");
-  }
-  const std::string scheme =
-      url.find('\0') == std::string::npos ? PartOf(url, CURLUPART_SCHEME) : "";
-  if (scheme == "https" || (scheme == "http" && IsLoopbackUrl(url))) return {};
+  const Url parsed = ParseUrl(url).value_or(Url());
+  if (parsed.has_credentials) return Invalid("a URL must not hold a user or a password");
+  if (parsed.scheme == "https" || (parsed.scheme == "http" && IsLoopbackHost(parsed.host)))
+    return {};
   return Invalid("'" + Quoted(url) + "' is not an https:// URL; http:// is only for loopback");
 }
 
@@ -112,22 +95,6 @@ Result<Reply> Send(const Request& request, const Settings& settings) {
   curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &status);
   reply.status = static_cast<int>(status);
   return reply;
-}
-
-std::string Escape(std::string_view text) {
-  if (text.empty()) return "";  // libcurl would look for a zero byte
-  const Text escaped(curl_easy_escape(nullptr, text.data(), static_cast<int>(text.size())));
-  CHECK(escaped != nullptr);
-  return escaped.get();
-}
-
-std::string Encode(const Form& form) {
-  std::string text;
-  for (const auto& [name, value] : form) {
-    if (!text.empty()) text += '&';
-    text += Escape(name) + "=" + Escape(value);
-  }
-  return text;
 }
 
 }  // namespace jangada::http

@@ -7,11 +7,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/result.h"
+#include "base/url.h"
 
 namespace jangada::http {
 
@@ -23,8 +21,6 @@ struct Settings {
   /// Once it is true, the request fails within 0.1 s. Null: only the timeout ends it.
   const std::atomic<bool>* stop = nullptr;
 };
-
-using Form = std::vector<std::pair<std::string, std::string>>;
 
 struct Request {
   std::string url;
@@ -46,10 +42,5 @@ Result<Reply> Send(const Request& request, const Settings& settings);
 
 /// kInvalidArgument unless `url` is https, or http at a loopback address, and has no password.
 Status CheckUrl(const std::string& url);
-
-/// Percent-encodes all but letters, digits and `-._~`.
-std::string Escape(std::string_view text);
-/// "a=1&b=2", for a query or the body of a POST.
-std::string Encode(const Form& form);
 
 }  // namespace jangada::http

@@ -8,6 +8,7 @@
 #include "base/cut_text.h"
 #include "base/invalid.h"
 #include "base/printable.h"
+#include "base/text.h"
 #include "base/text_file.h"
 
 namespace jangada::oauth {
@@ -126,10 +127,8 @@ bool IsBearerToken(std::string_view text) {
 }
 
 Result<std::string> ReadSecretFile(const std::string& path) {
-  constexpr std::string_view kBlanks = " \t\n";
-  TRY_ASSIGN(std::string line, ReadTextFile(path, 4 * kMaxTokenBytes));
-  line.erase(line.find_last_not_of(kBlanks) + 1);
-  line.erase(0, line.find_first_not_of(kBlanks));
+  TRY_ASSIGN(const std::string text, ReadTextFile(path, 4 * kMaxTokenBytes));
+  std::string line(Trimmed(text));
   if (line.empty() || std::ranges::any_of(line, [](unsigned char c) { return c < ' '; })) {
     return Invalid("'" + Quoted(path) + "' must hold one line");
   }

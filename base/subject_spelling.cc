@@ -17,7 +17,8 @@ bool IsIn(std::string_view list, std::string_view word) {
   return list.find(" " + std::string(word) + " ") != kNone;
 }
 
-std::string_view Trimmed(std::string_view text) {
+/// A space with a backslash before it is part of the value.
+std::string_view WithoutBareSpaces(std::string_view text) {
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(' ')));
   while (text.ends_with(' ') && !text.ends_with("\\ ")) text.remove_suffix(1);
   return text;
@@ -53,9 +54,10 @@ std::vector<Attribute> Split(std::string_view name, std::string_view separators)
     }
     const std::string_view text = name.substr(begin, end - begin);
     const size_t equals = text.find('=');
-    attributes.push_back(equals == kNone ? Attribute{text, {}, {}}
-                                         : Attribute{text, Trimmed(text.substr(0, equals)),
-                                                     Trimmed(text.substr(equals + 1))});
+    attributes.push_back(equals == kNone
+                             ? Attribute{text, {}, {}}
+                             : Attribute{text, WithoutBareSpaces(text.substr(0, equals)),
+                                         WithoutBareSpaces(text.substr(equals + 1))});
     begin = end + 1;
   }
   return attributes;
@@ -75,7 +77,7 @@ std::string Joined(std::vector<Attribute> attributes, bool reversed) {
 std::optional<std::string> MisspelledSubject(std::string_view name) {
   std::string_view bare = name;
   for (const std::string_view label : {"subject=", "Subject:", "Owner:"}) {
-    if (bare.starts_with(label)) bare = Trimmed(bare.substr(label.size()));
+    if (bare.starts_with(label)) bare = WithoutBareSpaces(bare.substr(label.size()));
   }
   const bool slashes = bare.starts_with('/');
   if (slashes) bare.remove_prefix(1);

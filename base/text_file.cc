@@ -1,15 +1,24 @@
 #include "base/text_file.h"
 
+#include <absl/strings/str_replace.h>
+
 #include <filesystem>
 #include <fstream>
-#include <optional>
-#include <utility>
 
+#include "base/compat/abseil_strings.h"
 #include "base/invalid.h"
 #include "base/printable.h"
-#include "base/saved_text.h"
+#include "base/utf8.h"
 
 namespace jangada {
+
+Result<std::string> DecodeText(std::string_view bytes, const std::string& name) {
+  if (!IsUtf8(bytes) || bytes.find('\0') != std::string_view::npos) {
+    return Invalid(name + " is not UTF-8 text; save it as UTF-8");
+  }
+  if (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
+  return absl::StrReplaceAll(ToAbseil(bytes), {{"\r\n", "\n"}, {"\r", "\n"}});
+}
 
 Result<std::string> ReadTextFile(const std::string& path, size_t max_bytes) {
   const std::string name = "'" + Printable(path) + "'";
@@ -23,9 +32,7 @@ Result<std::string> ReadTextFile(const std::string& path, size_t max_bytes) {
   if (bytes.size() > max_bytes) {
     return Invalid(name + " has more than " + std::to_string(max_bytes) + " bytes");
   }
-  std::optional<std::string> text = SavedText(bytes);
-  if (!text) return Invalid(name + " holds no text");
-  return *std::move(text);
+  return DecodeText(bytes, name);
 }
 
 }  // namespace jangada

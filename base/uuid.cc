@@ -1,16 +1,12 @@
 #include "base/uuid.h"
 
 #include <algorithm>
+#include <charconv>
+
+#include "base/text.h"
 
 namespace jangada {
 namespace {
-
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 bool IsDash(size_t position) {
   return position == 8 || position == 13 || position == 18 || position == 23;
@@ -46,23 +42,16 @@ std::optional<Uuid> Uuid::Parse(std::string_view text) {
       ++i;
       continue;
     }
-    const int high = HexDigit(text[i]);
-    const int low = HexDigit(text[i + 1]);
-    if (high < 0 || low < 0) return std::nullopt;
-    id.bytes_[byte++] = static_cast<uint8_t>(high * 16 + low);
+    const char* const end = text.data() + i + 2;
+    if (std::from_chars(end - 2, end, id.bytes_[byte++], 16).ptr != end) return std::nullopt;
     i += 2;
   }
   return id;
 }
 
 std::string Uuid::ToString() const {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string text;
-  for (const uint8_t byte : bytes_) {
-    if (IsDash(text.size())) text += '-';
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 15];
-  }
+  std::string text = Hex({reinterpret_cast<const char*>(bytes_.data()), bytes_.size()});
+  for (const size_t dash : {8U, 13U, 18U, 23U}) text.insert(dash, 1, '-');
   return text;
 }
 

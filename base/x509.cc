@@ -8,15 +8,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cerrno>
 #include <ctime>
-#include <optional>
-#include <sstream>
 #include <system_error>
 #include <utility>
 
-#include "base/saved_text.h"
+#include "base/dates.h"
+#include "base/text.h"
 
 namespace jangada::x509 {
 namespace {
@@ -27,8 +25,9 @@ constexpr int kSecurityLevel = 2;
 
 using Bio = std::unique_ptr<BIO, decltype(&BIO_free)>;
 
-Bio Reader(const std::string& text) {
-  return {BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free};
+Bio Reader(std::string_view text) {
+  return {BIO_new_mem_buf(text.empty() ? "" : text.data(), static_cast<int>(text.size())),
+          BIO_free};
 }
 Bio Writer() { return {BIO_new(BIO_s_mem()), BIO_free}; }
 
@@ -44,51 +43,42 @@ Error Invalid(std::string sentence) {
   return {ErrorCode::kInvalidArgument, std::move(sentence)};
 }
 
-/// Without this callback OpenSSL asks on the terminal.
-int NoPassphrase(char*, int, int, void*) { return -1; }
-
-struct Block {
-  std::string label;  // "CERTIFICATE"
-  std::string pem;    // as OpenSSL reads it
-};
-
-/// An authority that was commented out must not be trusted.
-std::string WithoutComments(std::string text) {
-  std::ranges::replace(text, '\r', '\n');
-  std::istringstream lines(text);
-  std::string kept;
-  for (std::string line; std::getline(lines >> std::ws, line);) {
-    if (!line.starts_with('#')) kept += line + "\n";
-  }
-  return kept;
+/// Without this callback OpenSSL asks on the terminal. `asked` is null or a bool.
+int NoPassphrase(char*, int, int, void* asked) {
+  if (asked != nullptr) *static_cast<bool*>(asked) = true;
+  return -1;
 }
 
-/// Looks for markers, not for lines: `cat` joins two files on one line if the first lacks its end.
-Result<std::vector<Block>> BlocksOf(std::string_view bytes, const std::string& source) {
-  const std::string dashes = "-----";
-  const std::string begin = dashes + "BEGIN ";
-  std::optional<std::string> text = SavedText(bytes);
-  if (!text) {
-    return Invalid(source + " is not PEM text; convert DER, PKCS#12 and JKS files to PEM");
+/// After a read that failed: true if it only found no further block.
+bool ReachedEnd() {
+  const bool at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+  ERR_clear_error();
+  return at_end;
+}
+
+/// OpenSSL silently skips a block that does not begin on a line of its own. A file would then lose
+/// an authority or an intermediate, so the blocks that it reads are counted.
+Status CheckBlocks(std::string_view bytes, const std::string& source) {
+  if (bytes.find('\0') != std::string_view::npos) {
+    return Invalid(
+        source +
+        " is not PEM text; convert DER, PKCS#12 and JKS files to PEM, and save UTF-16 as UTF-8");
   }
-  text = WithoutComments(*std::move(text));
-  std::vector<Block> blocks;
-  for (size_t at = 0; (at = text->find(begin, at)) != std::string::npos;) {
-    at += begin.size();
-    const size_t label_end = text->find(dashes, at);
-    const std::string label = text->substr(at, label_end - at);
-    const std::string end = dashes + "END " + label + dashes;
-    const size_t body = label_end == std::string::npos ? label_end : label_end + dashes.size();
-    at = text->find(end, body);
-    if (at == std::string::npos) {
-      return Invalid(source + " ends in the middle of a PEM block; copy it again");
-    }
-    std::string pem = begin + label + dashes + "\n";
-    std::istringstream lines(text->substr(body, at - body));
-    for (std::string line; lines >> line;) pem += line + "\n";
-    blocks.push_back({label, pem + end + "\n"});
+  int64_t unread = std::ranges::count_if(SplitIntoViews(bytes, '\n'), [](std::string_view line) {
+    return line.find("-----BEGIN") < line.find('#');
+  });
+  const Bio in = Reader(bytes);
+  char *label = nullptr, *header = nullptr;
+  unsigned char* data = nullptr;
+  for (long size = 0; PEM_read_bio(in.get(), &label, &header, &data, &size) == 1; --unread) {
+    OPENSSL_free(label);
+    OPENSSL_free(header);
+    OPENSSL_clear_free(data, static_cast<size_t>(size));
   }
-  return blocks;
+  if (ReachedEnd() && unread <= 0) return {};
+  return Invalid(source +
+                 " has a PEM block that is cut off, indented, or has missing or extra line ends; "
+                 "copy it again");
 }
 
 int64_t Seconds(const ASN1_TIME* time) {
@@ -133,9 +123,7 @@ std::string EscapedAsInJava(std::string_view value) {
   }
   for (auto it = letters.begin(); it != letters.end() && *it == " "; ++it) *it = "\\ ";
   for (auto it = letters.rbegin(); it != letters.rend() && *it == " "; ++it) *it = "\\ ";
-  std::string text;
-  for (const std::string& letter : letters) text += letter;
-  return text;
+  return Joined(letters, "");
 }
 
 std::string AttributeText(const X509_NAME_ENTRY* entry, Spelling spelling) {
@@ -152,9 +140,7 @@ std::string AttributeText(const X509_NAME_ENTRY* entry, Spelling spelling) {
   char oid[128] = {};
   OBJ_obj2txt(oid, sizeof oid, type, /*no_name=*/1);
   ASN1_STRING_print_ex(out.get(), value, ASN1_STRFLGS_DUMP_ALL | ASN1_STRFLGS_DUMP_DER);
-  std::string text = Written(out);
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return std::string(keyword == nullptr ? oid : keyword) + "=" + text;
+  return std::string(keyword == nullptr ? oid : keyword) + "=" + LowerCase(Written(out));
 }
 
 std::string NameText(const X509_NAME* name, Spelling spelling = Spelling::kJava) {
@@ -171,9 +157,7 @@ std::string NameText(const X509_NAME* name, Spelling spelling = Spelling::kJava)
       sets.back() += "+" + attribute;
     }
   }
-  std::string text;
-  for (const std::string& set : sets) text += (text.empty() ? "" : ",") + set;
-  return text;
+  return Joined(sets, ",");
 }
 
 std::string Named(const X509* certificate) {
@@ -204,29 +188,29 @@ Result<std::string> ReadFile(const std::string& path) {
 }
 
 Result<Certificates> ParseCertificates(std::string_view bytes, const std::string& source) {
-  TRY_ASSIGN(const std::vector<Block> blocks, BlocksOf(bytes, source));
+  TRY(CheckBlocks(bytes, source));
+  const Bio in = Reader(bytes);
   Certificates certificates;
-  for (const Block& block : blocks) {
-    if (!block.label.ends_with("CERTIFICATE")) continue;
-    X509* read = PEM_read_bio_X509_AUX(Reader(block.pem).get(), nullptr, NoPassphrase, nullptr);
-    if (read == nullptr) return Invalid(source + " holds a damaged certificate; copy it again");
+  while (X509* read = PEM_read_bio_X509_AUX(in.get(), nullptr, NoPassphrase, nullptr)) {
     certificates.emplace_back(read, X509_free);
   }
+  if (!ReachedEnd()) return Invalid(source + " holds a damaged certificate; copy it again");
   if (!certificates.empty()) return certificates;
   return Invalid(source + " holds no certificate; name a PEM file with BEGIN CERTIFICATE in it");
 }
 
 Result<PrivateKey> ParsePrivateKey(std::string_view bytes, const std::string& source) {
-  TRY_ASSIGN(const std::vector<Block> blocks, BlocksOf(bytes, source));
-  for (const Block& block : blocks) {
-    if (!block.label.ends_with("PRIVATE KEY")) continue;
-    if (block.label.starts_with("ENCRYPTED") || block.pem.find(",ENCRYPTED") != std::string::npos) {
-      return Invalid(source + " needs a passphrase; `openssl pkey` writes the key without one");
-    }
-    EVP_PKEY* key =
-        PEM_read_bio_PrivateKey(Reader(block.pem).get(), nullptr, NoPassphrase, nullptr);
-    if (key == nullptr) return Invalid(source + " holds a damaged private key; copy it again");
-    return PrivateKey(key, EVP_PKEY_free);
+  TRY(CheckBlocks(bytes, source));
+  bool is_encrypted = false;
+  EVP_PKEY* key =
+      PEM_read_bio_PrivateKey(Reader(bytes).get(), nullptr, NoPassphrase, &is_encrypted);
+  ERR_clear_error();
+  if (key != nullptr) return PrivateKey(key, EVP_PKEY_free);
+  if (is_encrypted) {
+    return Invalid(source + " needs a passphrase; `openssl pkey` writes the key without one");
+  }
+  if (bytes.find("PRIVATE KEY-----") != std::string_view::npos) {
+    return Invalid(source + " holds a damaged private key; copy it again");
   }
   return Invalid(source + " holds no private key; name a PEM file with BEGIN PRIVATE KEY in it");
 }
@@ -255,11 +239,7 @@ std::string FormerSubject(const X509* certificate) {
 int64_t NotAfter(const X509* certificate) { return Seconds(X509_get0_notAfter(certificate)); }
 
 std::string FormatTime(int64_t seconds) {
-  const std::time_t time = seconds;
-  std::tm parts{};
-  gmtime_r(&time, &parts);
-  char text[40];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts)};
+  return FormatUtc("%Y-%m-%d %H:%M:%S UTC", seconds * 1000);
 }
 
 Status CheckDates(const X509* certificate) {

@@ -23,8 +23,9 @@ inline constexpr int64_t kDaySeconds = 86'400;
 /// The bytes of a regular file of at most 1 MiB.
 Result<std::string> ReadFile(const std::string& path);
 
-/// At least one. Text outside the PEM blocks, indentation, and the encodings and line ends of other
-/// systems are tolerated; a block that is cut off is not. `source` names the bytes in errors.
+/// At least one. Text outside the PEM blocks is ignored, and so is a block whose first line is
+/// commented out with `#`. Any other block that OpenSSL cannot read is an error, in which `source`
+/// names the bytes.
 Result<Certificates> ParseCertificates(std::string_view bytes, const std::string& source);
 /// PKCS#8, PKCS#1 or SEC 1, without a passphrase.
 Result<PrivateKey> ParsePrivateKey(std::string_view bytes, const std::string& source);

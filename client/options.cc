@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <sstream>
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "client/producer/partition_queue.h"
 #include "client/tokens/token_options.h"
@@ -65,10 +65,9 @@ std::vector<std::string> BootstrapFromEnvironment() {
   const char* variable = std::getenv("JANGADA_BOOTSTRAP");
   if (variable == nullptr || *variable == 0) return ClientOptions().bootstrap;
   std::vector<std::string> addresses;
-  std::istringstream list(variable);
-  for (std::string address; std::getline(list >> std::ws, address, ',');) {
-    addresses.push_back(address.substr(0, address.find_last_not_of(' ') + 1));
-  }
+  for (const std::string_view address : SplitIntoViews(variable, ','))
+    addresses.emplace_back(Trimmed(address));
+  if (addresses.back().empty()) addresses.pop_back();  // a comma at the end
   return addresses;
 }
 

@@ -49,10 +49,10 @@ jangada_library(jangada_data_folder COLD SOURCES data_folder.cc PUBLIC jangada_b
 
 # A bucket of S3. Its address is a library of its own, since the options' checks need nothing else.
 find_package(pugixml REQUIRED)
-jangada_library(jangada_s3_address COLD SOURCES objects/s3_address.cc PUBLIC jangada_base)
+jangada_library(jangada_s3_address COLD SOURCES objects/s3_address.cc PUBLIC jangada_base PRIVATE jangada_oauth)
 jangada_library(jangada_s3
   SOURCES objects/credential_cache.cc objects/credential_sources.cc objects/credentials_file.cc objects/http_loop.cc
     objects/request_slots.cc objects/s3_client.cc objects/s3_documents.cc objects/s3_errors.cc objects/s3_operations.cc
     objects/s3_probe.cc objects/s3_signer.cc objects/s3_store.cc objects/s3_upload.cc
   PUBLIC jangada_s3_address
-  PRIVATE CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml Threads::Threads)
+  PRIVATE jangada_oauth CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml Threads::Threads)

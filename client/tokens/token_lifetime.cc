@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/base64.h"
+#include "base/text.h"
 
 namespace jangada::client {
 namespace {
@@ -29,11 +30,8 @@ int64_t TimeClaimMs(const nlohmann::json& claims, const char* name) {
 /// No object: the token is no JWT.
 nlohmann::json ClaimsOfJwt(std::string_view token) {
   if (std::ranges::count(token, '.') != 2) return {};
-  const size_t begin = token.find('.') + 1;
-  std::string payload(token.substr(begin, token.rfind('.') - begin));
-  std::ranges::replace(payload, '-', '+');
-  std::ranges::replace(payload, '_', '/');
-  return nlohmann::json::parse(FromBase64(payload).value_or(""), nullptr,
+  return nlohmann::json::parse(FromUrlSafeBase64(SplitIntoViews(token, '.')[1]).value_or(""),
+                               nullptr,
                                /*allow_exceptions=*/false);
 }
 

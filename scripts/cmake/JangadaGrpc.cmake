@@ -6,6 +6,9 @@ endif()
 if(NOT TARGET gRPC::grpc++)
   find_package(gRPC 1.51 CONFIG REQUIRED)  # pkg-config takes a minute for all that it needs
 endif()
+if(NOT TARGET absl::strings)  # gRPC usually brings it
+  find_package(absl CONFIG REQUIRED)
+endif()
 # After gRPC, which brings the package of a newer Protobuf. CMake's own module leaves out Abseil, which that needs.
 if(NOT TARGET protobuf::libprotobuf OR NOT TARGET protobuf::protoc)
   find_package(Protobuf 3.21 REQUIRED)

@@ -19,7 +19,7 @@ target_compile_features(jangada_archive INTERFACE cxx_std_20)
 target_include_directories(jangada_archive INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_link_libraries(jangada_archive INTERFACE
   $<INSTALL_INTERFACE:gRPC::grpc++> $<INSTALL_INTERFACE:PkgConfig::JANGADA_NEEDS> $<INSTALL_INTERFACE:Snappy::snappy>
-  $<INSTALL_INTERFACE:Threads::Threads>)
+  $<INSTALL_INTERFACE:absl::strings> $<INSTALL_INTERFACE:absl::time> $<INSTALL_INTERFACE:Threads::Threads>)
 
 set(package_folder ${CMAKE_INSTALL_LIBDIR}/cmake/jangada)
 set(JANGADA_PROTO_FOLDER ${CMAKE_INSTALL_DATADIR}/jangada/proto)

@@ -1,9 +1,10 @@
 #include "server/cluster/move_throttles.h"
 
 #include <algorithm>
-#include <charconv>
 #include <ranges>
 #include <utility>
+
+#include "base/text.h"
 
 namespace jangada::server {
 namespace {
@@ -16,14 +17,12 @@ constexpr std::string_view kMarkPrefix = "reassignment.move.";  // GROUP.REVISIO
 /// Empty unless the text holds nothing but numbers and single separators.
 std::vector<int64_t> SplitNumbers(std::string_view text, char separator) {
   std::vector<int64_t> numbers;
-  for (;;) {
-    const size_t end = text.find(separator);
-    const std::optional<int64_t> number = ParseThrottle(text.substr(0, end));
+  for (const std::string_view part : SplitIntoViews(text, separator)) {
+    const std::optional<int64_t> number = ParseThrottle(part);
     if (!number) return {};
     numbers.push_back(*number);
-    if (end == std::string_view::npos) return numbers;
-    text.remove_prefix(end + 1);
   }
+  return numbers;
 }
 
 auto EntriesWith(const ClusterMetadata& metadata, std::string_view prefix) {
@@ -113,10 +112,8 @@ std::string ThrottleKey(std::string_view throttle, std::optional<NodeId> node) {
 }
 
 std::optional<int64_t> ParseThrottle(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
-  return number;
+  const std::optional<int64_t> number = ParseInteger(text);
+  return number && *number >= 0 ? number : std::nullopt;
 }
 
 ClusterConfigChanges MarkMoves(const ClusterMetadata& metadata,

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "server/cluster/feature_level.h"
 
@@ -26,30 +26,16 @@ struct Key {
 
 template <class Int>
 bool SetNumber(std::string_view text, int64_t low, int64_t high, Int* to) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return false;
-  if (value < low || value > high) return false;
-  *to = static_cast<Int>(value);
+  const std::optional<int64_t> value = ParseInteger(text);
+  if (!value || *value < low || *value > high) return false;
+  *to = static_cast<Int>(*value);
   return true;
 }
 
-/// As Kafka reads values: blanks around them count for nothing.
-std::string_view Trimmed(std::string_view text) {
-  const size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1);
-}
-
-bool IsFlag(std::string_view text, std::string_view flag) {
-  return std::equal(text.begin(), text.end(), flag.begin(), flag.end(),
-                    [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a - 'A' + 'a' : a) == b; });
-}
-
-/// "\tFALSE\r" is false, and is described so.
+/// As Kafka reads values: "\tFALSE\r" is false, and is described so.
 std::string AsUnderstood(std::string_view text) {
   for (const char* flag : {"true", "false"}) {
-    if (IsFlag(Trimmed(text), flag)) return flag;
+    if (EqualsIgnoringCase(Trimmed(text), flag)) return flag;
   }
   return std::string(Trimmed(text));
 }
@@ -89,16 +75,14 @@ bool SetCleanupPolicy(std::string_view text, TopicConfig* config) {
 }
 
 bool SetDirtyRatio(std::string_view text, TopicConfig* config) {
-  double ratio = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ratio);
-  if (error != std::errc() || end != text.data() + text.size()) return false;
-  config->min_cleanable_dirty_ratio = ratio;
-  return ratio >= 0 && ratio <= 1;
+  const std::optional<double> ratio = ParseNumber(text);
+  if (ratio) config->min_cleanable_dirty_ratio = *ratio;
+  return ratio && *ratio >= 0 && *ratio <= 1;
 }
 
 bool SetFlag(std::string_view text, bool* to) {
-  *to = IsFlag(text, "true");
-  return *to || IsFlag(text, "false");
+  *to = EqualsIgnoringCase(text, "true");
+  return *to || EqualsIgnoringCase(text, "false");
 }
 
 /// Kafka's -2 stands for the limit of the whole log, which holds in any case.
@@ -125,7 +109,7 @@ constexpr Key IgnoredNumber(std::string_view name, std::string_view default_valu
 constexpr Key IgnoredFlag(std::string_view name, std::string_view default_value = "false") {
   return {name, default_value, "true or false",
           [](std::string_view text, TopicConfig*) {
-            return IsFlag(text, "true") || IsFlag(text, "false");
+            return EqualsIgnoringCase(text, "true") || EqualsIgnoringCase(text, "false");
           },
           kNoEffect};
 }
@@ -233,8 +217,8 @@ constexpr std::array kKeys = {
     IgnoredText("remote.copy.lag.ms", "0"),
     Key{"remote.log.copy.disable", "false", "true or false",
         [](std::string_view text, TopicConfig* config) {
-          config->uploads = !IsFlag(text, "true");
-          return !config->uploads || IsFlag(text, "false");
+          config->uploads = !EqualsIgnoringCase(text, "true");
+          return !config->uploads || EqualsIgnoringCase(text, "false");
         },
         "The topic's records are not uploaded to the bucket, so a restore lacks them."},
     IgnoredFlag("remote.log.delete.on.disable"),
@@ -301,7 +285,7 @@ Status CheckClusterKnowsConfigs(const std::map<std::string, std::string>& overri
                                 uint32_t feature_level) {
   const auto is_new = [feature_level](const auto& one) {
     if (one.first.starts_with("errors.deadletterqueue.")) return feature_level < kQueueFeatureLevel;
-    if (one.first == "remote.storage.enable" && IsFlag(Trimmed(one.second), "true")) {
+    if (one.first == "remote.storage.enable" && EqualsIgnoringCase(Trimmed(one.second), "true")) {
       return feature_level < kBucketFeatureLevel;
     }
     return feature_level < kKafka4SettingsFeatureLevel &&

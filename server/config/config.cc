@@ -3,21 +3,18 @@
 // here.
 #include "server/config/config.h"
 
-#include <strings.h>
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <fstream>
 #include <map>
 #include <set>
 #include <sstream>
-#include <system_error>
 #include <utility>
 
 #include "base/loopback.h"
-#include "base/saved_text.h"
-#include "base/utf8.h"
+#include "base/text.h"
+#include "base/text_file.h"
 #include "server/config/config_table.h"
 #include "server/config/console_password.h"
 #include "server/config/flatten_yaml.h"
@@ -34,21 +31,6 @@ using Problems = std::vector<std::string>;
 constexpr const char* kSeedNodesKey = "cluster.seed_nodes";
 /// The name that older releases use for the same option.
 constexpr const char* kSeedNodesAlias = "cluster.founders";
-
-/// Edits (insert, delete, replace) from one word to the other.
-size_t EditDistance(const std::string& from, const std::string& to) {
-  std::vector<size_t> row(to.size() + 1);
-  for (size_t j = 0; j <= to.size(); ++j) row[j] = j;
-  for (size_t i = 1; i <= from.size(); ++i) {
-    size_t diagonal = std::exchange(row[0], i);
-    for (size_t j = 1; j <= to.size(); ++j) {
-      const size_t replaced = diagonal + (from[i - 1] == to[j - 1] ? 0 : 1);
-      diagonal = row[j];
-      row[j] = std::min({row[j] + 1, row[j - 1] + 1, replaced});
-    }
-  }
-  return row.back();
-}
 
 /// A Config while it is read.
 struct Draft {
@@ -93,11 +75,8 @@ YAML::Node LoadDocument(const std::string& text, const std::string& source, Prob
 
 void ApplyYaml(Draft& draft, const std::string& bytes, const std::string& source,
                Problems& problems) {
-  const std::optional<std::string> text = SavedText(bytes);
-  if (!text) {
-    problems.push_back(source + ": is not a text file; save it as plain text in UTF-8.");
-    return;
-  }
+  const Result<std::string> text = DecodeText(bytes, source + ":");
+  if (!text.ok()) return problems.push_back(text.error().message + ".");
   std::vector<std::pair<std::string, std::string>> pairs;
   try {
     const YAML::Node root = LoadDocument(*text, source, problems);
@@ -105,7 +84,7 @@ void ApplyYaml(Draft& draft, const std::string& bytes, const std::string& source
     FlattenYaml(root, "", pairs, problems);
   } catch (const YAML::Exception& error) {
     problems.push_back(source + ": is not valid YAML: line " + std::to_string(error.mark.line + 1) +
-                       ": " + error.msg + UnseenMistake(*text, error.mark.line + 1) + ".");
+                       ": " + error.msg + ".");
     return;
   }
   std::set<std::string> seen;
@@ -154,9 +133,7 @@ void CheckExternalListeners(const Config& config, Problems& problems) {
   std::vector<std::string> known = {"kafka", "grpc", "http"};
   for (const auto& listener : config.kafka.listeners) known.push_back(listener.name);
   for (const std::string& name : config.status.external_listeners) {
-    const auto is_it = [&name](const auto& one) {
-      return strcasecmp(one.c_str(), name.c_str()) == 0;
-    };
+    const auto is_it = [&name](const auto& one) { return EqualsIgnoringCase(one, name); };
     if (std::ranges::any_of(known, is_it)) continue;
     problems.push_back("status.external_listeners: '" + name +
                        "' is no listener; write kafka, grpc, http or names of kafka.listeners, "
@@ -280,18 +257,6 @@ void CheckTimes(const Config& config, Problems& problems) {
   }
 }
 
-/// A file in an older encoding names other files than its author sees. A name that is there was
-/// meant.
-void CheckPaths(const Config& config, Problems& problems) {
-  const std::pair<const char*, const std::string&> paths[] = {{"data_dir", config.data_dir},
-                                                              {"log.file", config.log.file}};
-  for (const auto& [key, path] : paths) {
-    std::error_code ignored;
-    if (IsUtf8(path) || std::filesystem::exists(path, ignored)) continue;
-    problems.push_back(std::string(key) + ": is not written in UTF-8; save the file as UTF-8.");
-  }
-}
-
 void CheckSizes(const Config& config, Problems& problems) {
   if (config.raft.max_inflight_bytes > config.raft.max_uncommitted_bytes) {
     problems.push_back("raft.max_inflight_bytes: is above raft.max_uncommitted_bytes (" +
@@ -353,7 +318,6 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   CheckObjectStorage(loaded.config.object_storage, loaded.problems);
   CheckTimes(loaded.config, loaded.problems);
   CheckSizes(loaded.config, loaded.problems);
-  CheckPaths(loaded.config, loaded.problems);
   if (const auto password = ReadConsolePassword(loaded.config.console); !password.ok()) {
     loaded.problems.push_back(password.error().message);
   }

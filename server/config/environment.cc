@@ -1,13 +1,13 @@
 #include "server/config/environment.h"
 
 #include <algorithm>
-#include <cctype>
 #include <fstream>
 #include <set>
 #include <string_view>
 
 #include "base/result.h"
-#include "base/saved_text.h"
+#include "base/text.h"
+#include "base/text_file.h"
 #include "server/config/config_table.h"
 #include "server/config/kafka_names.h"
 
@@ -52,8 +52,7 @@ std::string AdviceForKafkaVariable(std::string name) {
 }
 
 Error NoSuchOption(const std::string& variable) {
-  std::string guess = variable.substr(kPrefix.size());
-  for (char& c : guess) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  std::string guess = LowerCase(variable.substr(kPrefix.size()));
   if (const std::string advice = AdviceForKafkaVariable(guess); !advice.empty()) {
     return Wrong(variable, advice + ".");
   }
@@ -73,11 +72,9 @@ Result<std::string> ReadValue(const std::string& variable, const std::string& pa
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (!file.eof()) return Wrong(variable, path + " must be a readable file of at most 64 KiB.");
   text.resize(static_cast<size_t>(file.gcount()));
-  std::optional<std::string> saved = SavedText(text);
-  if (!saved) return Wrong(variable, path + " must hold text; save it as UTF-8.");
-  text = *std::move(saved);
-  text.erase(text.find_last_not_of("\r\n") + 1);
-  return text;
+  const Result<std::string> decoded = DecodeText(text, path);
+  if (!decoded.ok()) return Wrong(variable, decoded.error().message + ".");
+  return decoded->substr(0, decoded->find_last_not_of('\n') + 1);
 }
 
 std::string QuotesHint(const std::string& value) {
@@ -98,8 +95,7 @@ Result<Setting> SettingOf(const std::string& variable, const std::string& value)
 }  // namespace
 
 std::string VariableOf(const std::string& key) {
-  std::string name = key;
-  for (char& c : name) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  std::string name = UpperCase(key);
   std::ranges::replace(name, '.', '_');
   return std::string(kPrefix) + name;
 }

@@ -1,11 +1,11 @@
 // How each kind of option value is read and written. Pure.
 #include <algorithm>
-#include <cctype>
-#include <charconv>
 #include <limits>
 #include <utility>
 
 #include "base/host_port.h"
+#include "base/text.h"
+#include "base/units.h"
 #include "base/utf8.h"
 #include "server/config/config_table.h"
 #include "server/config/oidc_config.h"
@@ -19,13 +19,6 @@ Error Wrong(std::string sentence) {
   return Error{ErrorCode::kInvalidArgument, std::move(sentence)};
 }
 
-/// Blanks around a word or a number mean nothing; quotes in a file and shells keep them.
-std::string_view Trimmed(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const size_t begin = std::min(text.find_first_not_of(kBlanks), text.size());
-  return text.substr(begin, text.find_last_not_of(kBlanks) + 1 - begin);
-}
-
 /// A no-break space, as text from a web page has it, looks like a blank.
 std::string WithPlainBlanks(std::string text) {
   constexpr std::string_view kNoBreakSpace = "\u00a0";
@@ -33,35 +26,6 @@ std::string WithPlainBlanks(std::string text) {
     text.replace(at, kNoBreakSpace.size(), " ");
   }
   return std::string(Trimmed(text));
-}
-
-/// YAML has `False`, `FALSE` and `false` for one thing, and people write names of levels so too.
-bool IsWord(std::string_view text, std::string_view word) {
-  const auto small = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::equal(text.begin(), text.end(), word.begin(), word.end(),
-                    [&](char one, char other) { return small(one) == small(other); });
-}
-
-std::optional<int64_t> ReadInteger(std::string_view text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
-/// Sizes may carry a suffix: 64MiB.
-std::optional<int64_t> ReadSize(std::string_view text) {
-  constexpr std::pair<std::string_view, int64_t> kSuffixes[] = {
-      {"KiB", kKiB}, {"MiB", kMiB}, {"GiB", kGiB}, {"TiB", kTiB}};
-  for (const auto& [suffix, factor] : kSuffixes) {
-    if (!text.ends_with(suffix)) continue;
-    text.remove_suffix(suffix.size());
-    while (text.ends_with(' ')) text.remove_suffix(1);
-    const auto value = ReadInteger(text);
-    if (!value || *value > kMaxInt / factor || *value < -kMaxInt / factor) return std::nullopt;
-    return *value * factor;
-  }
-  return ReadInteger(text);
 }
 
 Result<Endpoint> ReadEndpoint(std::string_view text) {
@@ -72,7 +36,7 @@ Result<Endpoint> ReadEndpoint(std::string_view text) {
 
 Result<SeedNode> ReadSeedNode(std::string_view text) {
   const size_t at = text.find('@');
-  const auto id = at == std::string_view::npos ? std::nullopt : ReadInteger(text.substr(0, at));
+  const auto id = at == std::string_view::npos ? std::nullopt : ParseInteger(text.substr(0, at));
   if (!id || *id < 1 || *id > std::numeric_limits<int32_t>::max()) {
     return Wrong("'" + std::string(text) +
                  "' is not a seed node; write id@host:port with an id of 1 or more.");
@@ -88,9 +52,11 @@ std::string Range(const Option& option) {
   } else {
     text += " from " + std::to_string(option.min) + " to " + std::to_string(option.max);
   }
-  const bool is_size = std::string_view(option.unit) == "bytes";
-  return text + " (" + option.unit + (is_size ? "; 64KiB, 64MiB and 64GiB are understood" : "") +
-         ")" + (option.special != nullptr ? std::string(", or ") + option.special : "");
+  std::string unit = option.unit;
+  if (unit == "bytes") unit += "; 64KiB, 64MiB and 64GiB are understood";
+  if (IsTimeUnit(unit)) unit += "; 12h and 7d are understood";
+  return text + " (" + unit + ")" +
+         (option.special != nullptr ? std::string(", or ") + option.special : "");
 }
 
 // ---- one overload a kind of field ----
@@ -106,17 +72,17 @@ Status Set(const Option& option, std::string& field, const std::string& text) {
     return {};
   }
   // The other nodes are told it, and could not read anything else.
-  if (!IsUtf8(text)) return Wrong("is not written in UTF-8; save the file as UTF-8.");
+  if (!IsUtf8(text)) return Wrong("is not written in UTF-8.");
   if (option.allowed.empty()) {
     field = WithPlainBlanks(text);
     return {};
   }
   // Tools that follow YAML 1.1 write a bare `off` back as `false`.
   const std::string_view word =
-      IsWord(Trimmed(text), "false") && TakesOff(option) ? "off" : Trimmed(text);
+      EqualsIgnoringCase(Trimmed(text), "false") && TakesOff(option) ? "off" : Trimmed(text);
   std::string choices;
   for (const char* one : option.allowed) {
-    if (IsWord(word, one)) {
+    if (EqualsIgnoringCase(word, one)) {
       field = one;
       return {};
     }
@@ -127,11 +93,12 @@ Status Set(const Option& option, std::string& field, const std::string& text) {
 
 Status Set(const Option& option, int64_t& field, const std::string& text) {
   const std::string_view word = Trimmed(text);
-  if (option.special != nullptr && IsWord(word, option.special)) {
+  if (option.special != nullptr && EqualsIgnoringCase(word, option.special)) {
     field = -1;
     return {};
   }
-  const auto value = std::string_view(option.unit) == "bytes" ? ReadSize(word) : ReadInteger(word);
+  std::optional<int64_t> value = ParseInteger(word);
+  if (!value) value = ConvertTo(option.unit, word);
   if (!value || *value < option.min || *value > option.max) {
     return Wrong("'" + text + "' is not valid here: it " + Range(option) + ".");
   }
@@ -150,8 +117,8 @@ Status Set(const Option& option, std::optional<int64_t>& field, const std::strin
 
 Status Set(const Option&, bool& field, const std::string& text) {
   for (const auto& [yes, no] : {std::pair{"true", "false"}, {"yes", "no"}, {"on", "off"}}) {
-    const bool is_yes = IsWord(Trimmed(text), yes);
-    if (!is_yes && !IsWord(Trimmed(text), no)) continue;
+    const bool is_yes = EqualsIgnoringCase(Trimmed(text), yes);
+    if (!is_yes && !EqualsIgnoringCase(Trimmed(text), no)) continue;
     field = is_yes;
     return {};
   }
@@ -172,12 +139,10 @@ Status Set(const Option&, std::optional<Endpoint>& field, const std::string& tex
 
 Status Set(const Option&, std::vector<SeedNode>& field, const std::string& text) {
   std::vector<SeedNode> seed_nodes;
-  for (size_t begin = 0; begin < text.size();) {
-    const size_t comma = std::min(text.find(',', begin), text.size());
-    const std::string_view one = std::string_view(text).substr(begin, comma - begin);
-    TRY_ASSIGN(SeedNode seed_node, ReadSeedNode(Trimmed(one)));
-    seed_nodes.push_back(std::move(seed_node));
-    begin = comma + 1;
+  std::vector<std::string_view> items = SplitIntoViews(text, ',');
+  if (items.back().empty()) items.pop_back();
+  for (const std::string_view item : items) {
+    TRY_ASSIGN(seed_nodes.emplace_back(), ReadSeedNode(Trimmed(item)));
   }
   field = std::move(seed_nodes);
   return {};
@@ -224,8 +189,7 @@ Result<Config::NamedListener> ReadListener(const Option& option, const std::stri
   Config::NamedListener listener;
   TRY(Set(option, listener.protocol, head.substr(head.find('=') + 1)));
   std::string& name = listener.name;
-  name = WithPlainBlanks(head.substr(0, head.find('=')));
-  for (char& c : name) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  name = UpperCase(WithPlainBlanks(head.substr(0, head.find('='))));
   if (name.empty() || name.size() > kMaxNameBytes ||
       name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != std::string::npos) {
     return Wrong("'" + name + "' is not a listener's name; use 1 to 32 letters, digits, _ and -.");
@@ -264,9 +228,7 @@ std::string Text(const Option&, const std::vector<IssuerConfig>& field) {
   return IssuersToText(field);
 }
 std::string Text(const Option&, const std::vector<std::string>& field) {
-  std::string text;
-  for (const std::string& item : field) text += (text.empty() ? "" : ";") + item;
-  return text;
+  return Joined(field, ";");
 }
 std::string Text(const Option&, const std::vector<Config::NamedListener>& field) {
   std::string text;

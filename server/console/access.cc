@@ -2,12 +2,13 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <strings.h>
 
 #include <string_view>
 
+#include "base/base64.h"
 #include "base/log.h"
 #include "base/loopback.h"
+#include "base/text.h"
 #include "base/utf8.h"
 
 namespace jangada::server::console {
@@ -60,10 +61,11 @@ bool IsSame(std::string_view given, std::string_view password) {
          CRYPTO_memcmp(given.data(), password.data(), given.size()) == 0;
 }
 
-std::string_view Trimmed(std::string_view text) {
-  while (text.starts_with(' ')) text.remove_prefix(1);
-  while (text.ends_with(' ')) text.remove_suffix(1);
-  return text;
+/// What follows `scheme` in the header Authorization; empty: it has another scheme.
+std::string_view AuthorizationOf(const HttpRequest& request, std::string_view scheme) {
+  const std::string_view header = request.header("authorization");
+  if (!EqualsIgnoringCase(header.substr(0, scheme.size()), scheme)) return {};
+  return Trimmed(header.substr(scheme.size()));
 }
 
 HttpAnswer AskForPassword() {
@@ -97,31 +99,14 @@ std::string Credentials::Digest() const {
 
 /// From "Basic base64(user:password)".
 Credentials CredentialsOf(const HttpRequest& request) {
-  std::string_view header = request.header("authorization");
-  constexpr std::string_view kScheme = "Basic ";
-  if (header.size() <= kScheme.size() ||
-      strncasecmp(header.data(), kScheme.data(), kScheme.size()) != 0) {
-    return {};
-  }
-  header.remove_prefix(kScheme.size());
-  std::string decoded(header.size(), '\0');
-  if (EVP_DecodeBlock(reinterpret_cast<unsigned char*>(decoded.data()),
-                      reinterpret_cast<const unsigned char*>(header.data()),
-                      static_cast<int>(header.size())) < 0) {
-    return {};
-  }
-  decoded.erase(decoded.find_last_not_of('\0') + 1);  // padding decodes to zeros
+  const std::string decoded = FromBase64(AuthorizationOf(request, "Basic ")).value_or("");
   const size_t colon = decoded.find(':');
   if (colon == std::string::npos) return {};
   return {decoded.substr(0, colon), decoded.substr(colon + 1)};
 }
 
 std::string_view BearerOf(const HttpRequest& request) {
-  const std::string_view header = request.header("authorization");
-  constexpr std::string_view kScheme = "Bearer ";
-  const bool is_bearer = header.size() > kScheme.size() &&
-                         strncasecmp(header.data(), kScheme.data(), kScheme.size()) == 0;
-  return is_bearer ? Trimmed(header.substr(kScheme.size())) : std::string_view();
+  return AuthorizationOf(request, "Bearer ");
 }
 
 bool CameThroughProxy(const HttpRequest& request) {

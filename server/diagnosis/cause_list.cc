@@ -1,8 +1,9 @@
 #include "server/diagnosis/cause_list.h"
 
 #include <algorithm>
-#include <array>
-#include <ctime>
+
+#include "base/dates.h"
+#include "base/text.h"
 
 namespace jangada::diagnosis {
 namespace {
@@ -76,13 +77,9 @@ v1::GetStatusResponse CauseList::ToResponse() const {
 }
 
 std::string CauseList::TimeAgo(int64_t ago_ms) const {
-  const std::time_t seconds =
-      (now_ms_ - ago_ms) / 1000 + int64_t{60} * utc_offset_minutes_.value_or(0);
-  std::tm time{};
-  gmtime_r(&seconds, &time);
-  std::array<char, 40> text{};
-  std::strftime(text.data(), text.size(), ago_ms < kRecentMs ? "%H:%M" : "%Y-%m-%d %H:%M", &time);
-  return std::string(text.data()) + (utc_offset_minutes_ ? "" : " UTC");
+  const int64_t shown_ms = now_ms_ - ago_ms + int64_t{60'000} * utc_offset_minutes_.value_or(0);
+  return FormatUtc(ago_ms < kRecentMs ? "%H:%M" : "%Y-%m-%d %H:%M", shown_ms) +
+         (utc_offset_minutes_ ? "" : " UTC");
 }
 
 std::string Shown(const std::string& name) {
@@ -114,9 +111,7 @@ std::string Named(const Nodes& nodes) {
 }
 
 std::string Counted(int64_t count, const std::string& text) {
-  std::string digits = std::to_string(count);
-  for (size_t end = digits.size(); end > 3; end -= 3) digits.insert(end - 3, ",");
-  return digits + " " + Expand(text, count != 1, {});
+  return Grouped(count) + " " + Expand(text, count != 1, {});
 }
 
 }  // namespace jangada::diagnosis

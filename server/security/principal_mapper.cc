@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
 #include "base/invalid.h"
+#include "base/text.h"
 
 namespace jangada::server::security {
 namespace {
@@ -115,11 +115,8 @@ std::optional<std::string> PrincipalMapper::Map(std::string_view subject) const 
     }
     std::string name;
     CHECK(rule->pattern.Rewrite(&name, rule->rewrite, groups.data(), groups.size()));
-    for (char& letter : name) {
-      const auto byte = static_cast<unsigned char>(letter);
-      if (rule->lower) letter = static_cast<char>(std::tolower(byte));
-      if (rule->upper) letter = static_cast<char>(std::toupper(byte));
-    }
+    if (rule->lower) name = LowerCase(name);
+    if (rule->upper) name = UpperCase(name);
     return name;
   }
   return std::nullopt;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "server/security/credentials.h"
 #include "server/security/crypto.h"
 
@@ -21,16 +22,6 @@ Error Malformed(const std::string& what) {
   return Refused("this is not a valid " + what + "; check the client's SASL mechanism");
 }
 Error ActsAsAnother() { return Refused("the authorization id must be empty or the user's name"); }
-
-std::vector<std::string_view> Split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const size_t end = text.find(separator);
-    parts.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) return parts;
-    text.remove_prefix(end + 1);
-  }
-}
 
 /// The name after `key`, in which "=2C" stands for a comma and "=3D" for an equals sign.
 std::optional<std::string> ReadName(std::string_view attribute, std::string_view key) {
@@ -58,7 +49,7 @@ struct ClientFirst {
 Result<ClientFirst> ReadClientFirst(std::string_view message) {
   if (message.starts_with("p=")) return Refused("SCRAM with channel binding is not offered");
   const Error malformed = Malformed("first message of SCRAM");
-  const std::vector<std::string_view> parts = Split(message, ',');
+  const std::vector<std::string_view> parts = SplitIntoViews(message, ',');
   if (parts.size() < 4 || (parts[0] != "n" && parts[0] != "y")) return malformed;
   const std::optional<std::string> user = ReadName(parts[2], "n=");
   if (!user || user->empty() || !parts[3].starts_with("r=") || parts[3].size() == 2)
@@ -101,8 +92,8 @@ Result<ScramCredential> VerifyPassword(const SecurityState& state, std::string_v
 Result<BearerMessage> ReadBearerMessage(std::string_view message) {
   constexpr std::string_view kAuth = "auth=bearer ";
   const Error malformed = Malformed("message of SASL OAUTHBEARER");
-  const std::vector<std::string_view> parts = Split(message, '\x01');
-  const std::vector<std::string_view> header = Split(parts[0], ',');
+  const std::vector<std::string_view> parts = SplitIntoViews(message, '\x01');
+  const std::vector<std::string_view> header = SplitIntoViews(parts[0], ',');
   if (header.size() != 3 || (header[0] != "n" && header[0] != "y")) return malformed;
   const std::optional<std::string> name = header[1].empty() ? "" : ReadName(header[1], "a=");
   const auto auth = std::ranges::find_if(parts, [&](std::string_view part) {
@@ -139,7 +130,7 @@ Result<std::string> SaslExchange::Step(std::string_view message, const SecurityS
 
 std::string SaslExchange::ClaimedUser(std::string_view message) const {
   if (stage_ == Stage::kPlain) {
-    const std::vector<std::string_view> parts = Split(message, '\0');
+    const std::vector<std::string_view> parts = SplitIntoViews(message, '\0');
     return parts.size() == 3 ? std::string(parts[1]) : "";
   }
   if (stage_ != Stage::kClientFirst) return user_;
@@ -157,7 +148,7 @@ bool SaslExchange::IsValidIn(const SecurityState& state) const {
 }
 
 Result<std::string> SaslExchange::OnPlain(std::string_view message, const SecurityState& state) {
-  const std::vector<std::string_view> parts = Split(message, '\0');
+  const std::vector<std::string_view> parts = SplitIntoViews(message, '\0');
   if (parts.size() != 3) return Malformed("message of SASL PLAIN");
   user_ = parts[1];
   if (!parts[0].empty() && parts[0] != user_) return ActsAsAnother();
@@ -190,7 +181,7 @@ Result<std::string> SaslExchange::OnClientFirst(std::string_view message,
 Result<std::string> SaslExchange::OnClientFinal(std::string_view message,
                                                 const SecurityState& state) {
   const Error malformed = Malformed("final message of SCRAM");
-  const std::vector<std::string_view> parts = Split(message, ',');
+  const std::vector<std::string_view> parts = SplitIntoViews(message, ',');
   if (parts.size() < 3 || !parts.back().starts_with("p=")) return malformed;
   // Some clients send "biws", which is "n,,", even after they named an authorization id.
   if (parts[0] != "c=" + Base64(gs2_header_) && parts[0] != "c=biws") return malformed;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "base/text_file.h"
 #include "storage/objects/credentials_file.h"
 #include "storage/objects/s3_documents.h"
@@ -31,9 +32,8 @@ Error NoCredentials(std::string sentence) {
 }
 
 std::string FirstWord(const std::string& text) {
-  constexpr const char* kBlanks = " \t\r\n";
-  const size_t begin = std::min(text.find_first_not_of(kBlanks), text.size());
-  return text.substr(begin, text.find_first_of(kBlanks, begin) - begin);
+  const std::vector<std::string_view> words = SplitIntoWords(text);
+  return words.empty() ? "" : std::string(words.front());
 }
 
 /// The issuer's own date gives the lifetime, so that this machine's clock does not matter.
@@ -56,8 +56,7 @@ Fetched FromFile(const S3Options& options) {
 Fetched FromEnvironment(const S3Options& options) {
   // A Secret that was made by `echo` ends in a line break.
   const auto value = [&options](const char* name) {
-    const std::string text = options.Variable(name);
-    return text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+    return std::string(Trimmed(options.Variable(name)));
   };
   Credentials keys{value("AWS_ACCESS_KEY_ID"), value("AWS_SECRET_ACCESS_KEY"),
                    value("AWS_SESSION_TOKEN")};

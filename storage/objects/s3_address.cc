@@ -3,12 +3,13 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "base/invalid.h"
 #include "base/loopback.h"
 #include "base/printable.h"
+#include "base/text.h"
+#include "base/url.h"
 
 namespace jangada::storage {
 namespace {
@@ -42,25 +43,16 @@ bool IsIpAddress(const std::string& name) {
          inet_pton(AF_INET6, name.substr(1, name.size() - 2).c_str(), &address) == 1;
 }
 
-std::optional<Origin> ReadOrigin(std::string_view url) {
-  std::string text(url.substr(0, url.find_last_not_of('/') + 1));
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  const size_t scheme_end = text.find("://");
-  if (scheme_end == std::string::npos) return std::nullopt;
-  Origin origin{text.substr(0, scheme_end), text.substr(scheme_end + 3), ""};
-  if (origin.scheme != "http" && origin.scheme != "https") return std::nullopt;
-  if (const size_t colon = origin.name.rfind(':');
-      colon != std::string::npos && !origin.name.ends_with(']')) {
-    uint16_t port = 0;
-    const char* end = origin.name.data() + origin.name.size();
-    if (std::from_chars(origin.name.data() + colon + 1, end, port).ptr != end || port == 0) {
-      return std::nullopt;
-    }
-    if (port != (origin.scheme == "https" ? 443 : 80)) origin.port = ":" + std::to_string(port);
-    origin.name.resize(colon);
-  }
-  if (!ConsistsOf(origin.name, kNameCharacters) && !IsIpAddress(origin.name)) return std::nullopt;
-  return origin;
+std::optional<Origin> ReadOrigin(std::string_view text) {
+  const std::optional<http::Url> url = http::ParseUrl(text);
+  const bool is_origin = url && (url->scheme == "http" || url->scheme == "https") &&
+                         ConsistsOf(url->path, "/") && url->port != "0" &&
+                         text.find_first_of("@?#%") == std::string_view::npos;
+  // libcurl also takes "http:/host" and "http://host:", which are mistakes here.
+  if (!is_origin || text.find("://") == std::string_view::npos || text.ends_with(':'))
+    return std::nullopt;
+  if (!ConsistsOf(url->host, kNameCharacters) && !IsIpAddress(url->host)) return std::nullopt;
+  return Origin{url->scheme, LowerCase(url->host), url->port.empty() ? "" : ":" + url->port};
 }
 
 Result<Origin> OriginOption(const std::string& option, const std::string& url) {

@@ -1,10 +1,11 @@
 #include "storage/objects/s3_documents.h"
 
 #include <algorithm>
-#include <charconv>
-#include <ctime>
 #include <nlohmann/json.hpp>
 #include <pugixml.hpp>
+
+#include "base/dates.h"
+#include "base/url.h"
 
 namespace jangada::storage {
 namespace {
@@ -21,32 +22,18 @@ pugi::xml_node RootOf(pugi::xml_document& document, std::string_view body) {
 
 /// Amazon writes a space as '+', and a plus as "%2B".
 std::optional<std::string> UrlDecoded(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      decoded += text[i] == '+' ? ' ' : text[i];
-      continue;
-    }
-    if (i + 2 >= text.size()) return std::nullopt;
-    uint8_t byte = 0;
-    const char* end = text.data() + i + 3;
-    if (std::from_chars(text.data() + i + 1, end, byte, 16).ptr != end) return std::nullopt;
-    decoded += static_cast<char>(byte);
-    i += 2;
-  }
+  std::string decoded = http::Unescape(text);
+  const auto escapes = static_cast<size_t>(std::ranges::count(text, '%'));
+  if (decoded.size() + 2 * escapes != text.size()) return std::nullopt;  // one of them is damaged
   return decoded;
 }
 
 /// `expiration` is 2013-05-24T00:00:00Z, perhaps with fractions of a second or a zone's offset.
 std::optional<TemporaryCredentials> Temporary(Credentials credentials,
                                               const std::string& expiration) {
-  tm parts{};
-  const char* rest = strptime(expiration.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
-  if (rest == nullptr || !credentials.IsWellFormed()) return std::nullopt;
-  while (*rest == '.' || (*rest >= '0' && *rest <= '9')) ++rest;
-  tm zone{};
-  if (*rest != '\0' && strptime(rest, "%z", &zone) == nullptr) return std::nullopt;
-  return TemporaryCredentials{std::move(credentials), timegm(&parts) - zone.tm_gmtoff};
+  const std::optional<ParsedDate> date = ParseDate(expiration);
+  if (!date || !credentials.IsWellFormed()) return std::nullopt;
+  return TemporaryCredentials{std::move(credentials), date->ms / 1000};
 }
 
 }  // namespace

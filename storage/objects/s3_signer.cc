@@ -4,11 +4,13 @@
 #include <openssl/hmac.h>
 
 #include <array>
-#include <ctime>
 
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/dates.h"
+#include "base/text.h"
+#include "base/url.h"
 
 namespace jangada::storage {
 namespace {
@@ -35,39 +37,12 @@ std::string Sha256(std::string_view text) {
   return digest.ToString();
 }
 
-std::string Hex(std::string_view bytes, std::string_view digits = "0123456789abcdef") {
-  std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += {digits[byte >> 4], digits[byte & 15]};
-  }
-  return text;
-}
-
-std::string PercentEncoded(std::string_view text, std::string_view kept) {
-  std::string encoded;
-  for (const char c : text) {
-    const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                          (c >= '0' && c <= '9') || kept.find(c) != std::string_view::npos;
-    encoded += is_plain ? std::string(1, c) : "%" + Hex({&c, 1}, "0123456789ABCDEF");
-  }
-  return encoded;
-}
-
-/// 20130524T000000Z
-std::string SigningTime(time_t unix_seconds) {
-  tm parts{};
-  gmtime_r(&unix_seconds, &parts);
-  std::array<char, 32> text{};
-  return {text.data(), strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts)};
-}
-
 }  // namespace
 
 std::map<std::string, std::string> SignedHeaders(SignableRequest request,
                                                  const Credentials& credentials,
                                                  const std::string& region, int64_t unix_seconds) {
-  const std::string time = SigningTime(unix_seconds);
+  const std::string time = FormatUtc("%Y%m%dT%H%M%SZ", unix_seconds * 1000);
   const std::string day = time.substr(0, time.find('T'));
   std::map<std::string, std::string> headers = std::move(request.headers);
   headers["x-amz-date"] = time;
@@ -93,14 +68,14 @@ std::map<std::string, std::string> SignedHeaders(SignableRequest request,
   return headers;
 }
 
-std::string EncodePath(std::string_view path) { return PercentEncoded(path, "-._~/"); }
+std::string EncodePath(std::string_view path) {
+  std::vector<std::string> parts = SplitAt(path, '/');
+  for (std::string& part : parts) part = http::Escape(part);
+  return Joined(parts, "/");
+}
 
 std::string EncodeQuery(const std::map<std::string, std::string>& parameters) {
-  std::string query;
-  for (const auto& [name, value] : parameters) {
-    query += (query.empty() ? "" : "&") + name + "=" + PercentEncoded(value, "-._~");
-  }
-  return query;
+  return http::Encode({parameters.begin(), parameters.end()});
 }
 
 bool BodyChecksum::IsAvailable() {

@@ -139,7 +139,7 @@ class BackupCommandsTest(CliTest):
         apply = ("cluster", "restore", "--apply", str(self.plan))
         self.assertIn("nothing was done", self.cli.on_a_terminal(*apply, typed=b"n\n").out)
         self.refused(5, "--force", *apply)
-        self.plan.write_text(self.plan.read_text(), encoding="utf-16", newline="\r\n")  # as PowerShell saves it
+        self.plan.write_text(self.plan.read_text(), encoding="utf-8-sig", newline="\r\n")  # as Windows saves it
         self.assertTrue(self.json("cluster restore", *apply[2:], "--rehearse")[0]["rehearsal"])
         self.assertEqual(sorted(self.table("consume", topic).splitlines()), records)
         self.assertIn("backup: read-only", self.table("status"))

@@ -57,6 +57,9 @@ class FilesTest(TlsCase):
         openssl("x509", "-in", self.own / "tls.crt", "-outform", "DER", "-out", der)
         openssl("pkey", "-in", self.own / "tls.key", "-aes128", "-passout", "pass:secret", "-out", locked)
         half.write_text((self.cluster.ca_file.read_text() * 2)[:-100])
+        authority = self.cluster.ca_file.read_text()
+        (indented := self.cluster.folder / "second").write_text(authority + textwrap.indent(authority, "  "))
+        (wide := self.cluster.folder / "wide").write_text(authority, "utf-16")
         subject = "/OU=jangada-nodes/CN=x"
         for key, path, sentence in (
                 ("dir", self.issue("old", subject, days=-1), "the certificate 'CN=x,OU=jangada-nodes' expired on"),
@@ -64,7 +67,8 @@ class FilesTest(TlsCase):
                 ("dir", self.issue("bare", "/"), "has an empty subject"),
                 ("dir", self.certs / "admin", "is not a node's"), ("dir", self.certs, "No such file"),
                 ("ca_file", self.other_authority() / "ca.crt", "which is not trusted"),
-                ("ca_file", half, "ends in the middle"), ("certificate_file", der, "is not PEM text"),
+                ("ca_file", half, "is cut off"), ("ca_file", indented, "indented, or"), ("ca_file", wide, "UTF-16"),
+                ("certificate_file", der, "is not PEM text"),
                 ("key_file", locked, "needs a passphrase"), ("key_file", self.own / "tls.crt", "holds no private key")):
             self.cluster.start(settings=[f"tls.{key}={path}"], wait=False)
             self.assertEqual(self.cluster.members[1].wait(PATIENCE), 1)
@@ -75,9 +79,9 @@ class FilesTest(TlsCase):
         context = self.client(self.own)
         key = openssl("pkey", "-in", self.own / "tls.key", "-traditional").decode()
         retired = textwrap.indent((self.own / "tls.crt").read_text(), "# ")
-        both = retired + "Bag Attributes\n" + key.strip() + (self.own / "tls.crt").read_text()
-        (self.own / "tls.crt").write_text(both, "utf-16", newline="\r\n")
-        (self.own / "tls.key").write_text(textwrap.indent(both, "  "), "utf-8-sig")
+        both = retired + "Bag Attributes\n" + key + (self.own / "tls.crt").read_text()
+        (self.own / "tls.crt").write_text(both, "utf-8-sig", newline="\r\n")
+        (self.own / "tls.key").write_text(key, "utf-8-sig", newline="\r\n")
         self.start()
         self.assertEqual(self.admitted(context), TLS_PORTS)
 

@@ -68,7 +68,7 @@ WALLS = {
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/security/oidc/cjose_key.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc",
                  "client/cli/login/pkce.cc", "storage/objects/s3_signer.cc", "client/mirror/source/key_stores.cc", "client/mirror/source/socket.cc"],
-    "absl/": [COMPAT, "server/node/process/monotonic_waits"],
+    "absl/": [COMPAT, "base/base64.cc", "base/dates.cc", "base/text.cc", "base/text_file.cc", "server/node/process/monotonic_waits"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],

@@ -81,7 +81,7 @@ class CutOverTest(MirrorCase):
             "security.protocol": "SSL", "ssl.truststore.location": str(jks), "ssl.keystore.location": f"\\\n {pkcs12}",
             "ssl.keystore.password": "changeit"})
         text, mirror = file.read_text(), Mirror(self.target, file, self.name)
-        for encoding, line_end in (("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n")):
+        for encoding, line_end in (("utf-8", "\n"), ("utf-8-sig", "\r\n")):
             file.write_text(text, encoding, newline=line_end)
             self.assertTrue(mirror.json("plan")["topics"][0]["mirrored"], encoding)
         file.write_text(text.replace("changeit", "mistyped"))

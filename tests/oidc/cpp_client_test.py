@@ -71,7 +71,7 @@ class CppClientTest(CommandLineCase):
         producer = self.start("produce", "filed", "--print-offsets", "--token-file", file)
         feed(producer, "first")
         self.assertEqual(line_of(producer.stdout), "0 0 1")
-        file.write_text(self.provider.token("pod", groups=["staff"]) + "\r\n", encoding="utf-16")
+        file.write_text(self.provider.token("pod", groups=["staff"]) + "\r\n", encoding="utf-8-sig")
         wait_until(lambda: time.time() > expiry + 1, 60, "the first token to expire", 0.1)
         self.assertEqual(self.finish(producer, data="second\n"), ("0 1 2\n", ""))
         self.assertEqual(self.refused_calls(), before)

@@ -130,7 +130,7 @@ class KeysTest(unittest.TestCase):
 
     def test_keys_come_from_a_file(self):
         file = self.folder / "keys.json"
-        file.write_text(json.dumps({"keys": [self.provider.keys[0].jwk]}), encoding="utf-16")
+        file.write_text(json.dumps({"keys": [self.provider.keys[0].jwk]}), encoding="utf-8-sig")
         self.start(f"oidc.keys_file={file}")
         self.assertEqual(self.outcome(self.provider.token("alice")), ALICE)
         self.provider.rotate()

@@ -175,9 +175,9 @@ class JoinTest(MachinesCase):
     def test_a_seed_node_moves_in_its_own_list(self) -> None:
         (machine,) = self.machines(1, started=0)
         machine.config.write_text("cluster:\n  seed_nodes:\n    - {id: 1, address: 127.0.0.1:6092}\n"
-                                  "    - {id: 11, address: 127.0.0.1:6093}\nkafka.listen: 0.0.0.0:9\n", "utf-16")
+                                  "    - {id: 11, address: 127.0.0.1:6093}\nkafka.listen: 0.0.0.0:9\n", "utf-8-sig")
         self.refused(machine, 5, "kafka.listen: 0.0.0.0:9 is open to other machines", "listen", "127.0.0.2")
-        machine.config.write_text(machine.config.read_text("utf-16") + "allow_anonymous: true\n", "utf-16")
+        machine.config.write_text(machine.config.read_text() + "allow_anonymous: true\n")
         machine.node("listen", "127.0.0.2", "--no-restart", "--allow-anonymous")
         printed = run(BIN / "jangada-server", "--config", machine.config, "--print-config")
         for line in ("cluster.seed_nodes: 1@127.0.0.2:6092,11@127.0.0.1:6093", "grpc.listen: 127.0.0.2:7092",

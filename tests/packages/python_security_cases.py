@@ -76,31 +76,27 @@ class SecurityTest(unittest.TestCase):
                              "User:alice")
 
     def test_files_with_a_byte_order_mark_mean_the_same(self) -> None:
-        for encoding in ("utf-8-sig", "utf-16"):
-            (folder := self.cluster.folder / encoding).mkdir()
-            for file in (self.alice.password_file, *self.cluster.admin.tls_dir.iterdir()):
-                (folder / file.name).write_text(file.read_text(), encoding, newline="\r\n")
-            self.assertEqual(self.client(tls_dir=folder).whoami(), ADMIN)
-            self.assertEqual(self.client(tls_ca=folder / "ca.crt", user="alice",
-                                         password_file=folder / self.alice.password_file.name).whoami(), "User:alice")
+        (folder := self.cluster.folder / "windows").mkdir()
+        for file in (self.alice.password_file, *self.cluster.admin.tls_dir.iterdir()):
+            (folder / file.name).write_text(file.read_text(), "utf-8-sig", newline="\r\n")
+        self.assertEqual(self.client(tls_dir=folder).whoami(), ADMIN)
+        login = {"tls_ca": folder / "ca.crt", "user": "alice", "password_file": folder / self.alice.password_file.name}
+        self.assertEqual(self.client(**login).whoami(), "User:alice")
+        for encoding in ("utf-16", "utf-16-le"):
+            (folder / self.alice.password_file.name).write_text(self.alice.password_file.read_text(), encoding)
+            self.assertRaisesRegex(ValueError, "UTF-8", self.client, **login)
 
-    def test_pem_files_mean_the_same_however_they_were_saved(self) -> None:
+    def test_no_block_of_a_pem_file_is_skipped_unless_it_is_commented_out(self) -> None:
         files = {file.name: file.read_text() for file in self.cluster.admin.tls_dir.iterdir()}
-        savings = {"indented": lambda text: textwrap.indent(text, "    ").encode(),
-                   "on one line": lambda text: text.replace("\n", " ").encode(),
-                   "without line ends": lambda text: text.replace("\n", "").encode(),
-                   "with CR": lambda text: text.replace("\n", "\r").encode(),
-                   "with comments": lambda text: (textwrap.indent(text, "# ") + text).encode(),
-                   "with a note": lambda text: f"-----BEGIN NOTE-----\nrenew!\n-----END NOTE-----\n{text}".encode(),
-                   "joined": lambda text: (text.strip() + files["tls.key"]).encode(),
-                   "authority first": lambda text: (files["ca.crt"] + text).encode(),
-                   "UTF-16 without a mark": lambda text: text.encode("utf-16-le")}
-        for how, save in savings.items():
-            with self.subTest(how):
-                (folder := self.cluster.folder / how).mkdir()
-                for name, text in files.items():
-                    (folder / name).write_bytes(save(text))
-                self.assertEqual(self.client(tls_dir=folder).whoami(), ADMIN)
+        (folder := self.cluster.folder / "joined").mkdir()
+        (both := folder / "both.pem").write_text(
+            textwrap.indent(files["ca.crt"], "# ") + files["tls.key"] + files["tls.crt"])
+        self.assertEqual(self.client(tls_ca=self.cluster.ca_file, tls_cert=both).whoami(), ADMIN)
+        for second in (textwrap.indent(files["ca.crt"], "  "), files["ca.crt"].replace("\n", " ")):
+            (ca := folder / "ca.crt").write_text(files["ca.crt"] + second)
+            self.assertRaisesRegex(ValueError, "ca.crt: a PEM block is indented or", self.client, tls_ca=ca)
+        ca.write_text(files["ca.crt"], "utf-16")
+        self.assertRaisesRegex(ValueError, "save UTF-16 as UTF-8", self.client, tls_ca=ca)
         (retired := self.cluster.folder / "retired.crt").write_text("# " + files["ca.crt"])
         self.assertRaisesRegex(ValueError, "tls_ca must name", self.client, tls_ca=retired)
         (cut := self.cluster.folder / "cut.crt").write_text(files["ca.crt"] + files["ca.crt"][:100])

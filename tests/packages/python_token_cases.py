@@ -212,7 +212,7 @@ class TokenTest(unittest.TestCase):
         self.assertIn(len(tokens), range(2, 10))
 
     def test_variables_name_the_source_unless_an_argument_does(self) -> None:
-        (self.folder / "secret").write_text(f"{SECRET}\r\n", "utf-16")
+        (self.folder / "secret").write_text(f"{SECRET}\r\n", "utf-8-sig")
         with unittest.mock.patch.dict(os.environ, JANGADA_OIDC_ISSUER=self.provider.issuer,
                                       JANGADA_OIDC_CLIENT_ID="billing",
                                       JANGADA_OIDC_CLIENT_SECRET_FILE=str(self.folder / "secret")):

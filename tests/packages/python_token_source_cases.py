@@ -97,9 +97,12 @@ class SourceTest(unittest.TestCase):
                          {"grant_type": "client_credentials", "scope": "a b", "audience": "log"})
 
     def test_a_token_file_means_the_same_however_it_was_saved(self) -> None:
-        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+        for encoding in ("utf-8", "utf-8-sig"):
             (file := self.folder / encoding).write_text("\n a.b.c \n\n", encoding, newline="\r\n")
             self.assertEqual(TokenFile(file).fetch().text, "a.b.c")
+        for encoding in ("utf-16", "utf-16-le"):
+            (file := self.folder / encoding).write_text("a.b.c", encoding)
+            self.assertRaisesRegex(ValueError, "in UTF-8", TokenFile, file)
 
     def test_unusable_arguments_are_refused_at_once(self) -> None:
         for name, text in {"empty": "", "two": "hush\nhush", "header": "Bearer hush", "huge": "hush" * 20_000}.items():

@@ -49,7 +49,7 @@ Status PlanRestore(const Context& context, const RestoreOptions& options) {
         "FILE; create the plan first, with --save FILE");
   }
   v1::PlanRestoreRequest request;
-  request.set_backup_id(Trimmed(options.backup_id));
+  request.set_backup_id(std::string(Trimmed(options.backup_id)));
   if (!options.until.empty()) {
     TRY_ASSIGN(const int64_t until_ms, ParseMoment("--until", options.until));
     request.set_until_ms(until_ms);

@@ -75,7 +75,8 @@ Status ListTrash(const Context& context) {
 }
 
 Status UndeleteTopic(const Context& context, const TrashOptions& options) {
-  TRY(TrashCallsOf(context).Undelete(options.name, Trimmed(options.id), options.new_name));
+  TRY(TrashCallsOf(context).Undelete(options.name, std::string(Trimmed(options.id)),
+                                     options.new_name));
   const bool renamed = !options.new_name.empty();
   return Answer(context, json::UndeletedTopic(renamed ? options.new_name : options.name),
                 "undeleted topic " + options.name + (renamed ? " as " + options.new_name : ""));
@@ -85,7 +86,7 @@ Status PurgeTopic(const Context& context, const TrashOptions& options) {
   const std::string which = options.id.empty() ? "every" : "that";
   TRY(ConfirmLoss(context,
                   "erase " + which + " deleted topic called " + options.name + " permanently?"));
-  TRY(TrashCallsOf(context).Purge(options.name, Trimmed(options.id)));
+  TRY(TrashCallsOf(context).Purge(options.name, std::string(Trimmed(options.id))));
   return Answer(context, json::DeletedTopic(options.name),
                 "purged " + options.name + " from the trash");
 }

@@ -132,7 +132,7 @@ Result<std::string> Cluster::PrintConfig() {
   TRY_ASSIGN(std::string printed, ReadWholeFile(file));
   if (supervisor_.ExitCode(pid) == 0) return printed;
   std::ranges::replace(printed, '\n', ' ');
-  return Invalid("the nodes refuse their options: " + Trimmed(printed));
+  return Invalid("the nodes refuse their options: " + std::string(Trimmed(printed)));
 }
 
 std::string Cluster::PathOf(const Node& node) const {

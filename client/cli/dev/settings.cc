@@ -1,7 +1,5 @@
 #include "client/cli/dev/settings.h"
 
-#include <strings.h>
-
 #include <algorithm>
 #include <optional>
 #include <string_view>
@@ -79,8 +77,7 @@ NodeSettings::NodeSettings(const std::map<std::string, std::string>& given) : ta
     warnings_.push_back("--set " + key + " is ignored; " + std::string(own.instead));
   }
   const auto certificates = taken_.find("tls.client_certificates");
-  if (certificates != taken_.end() &&
-      strcasecmp(Trimmed(certificates->second).c_str(), "none") == 0) {
+  if (certificates != taken_.end() && EqualsIgnoringCase(Trimmed(certificates->second), "none")) {
     taken_.erase(certificates);
     warnings_.emplace_back(
         "--set tls.client_certificates=none is ignored; the administrator shows a certificate, and "

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include <algorithm>
-#include <cctype>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -36,9 +35,7 @@ Words OperationsOn(const std::string& type) {
 Result<std::string> OperationOf(const std::string& given) {
   const auto letters = [](std::string word) {
     std::erase_if(word, [](char letter) { return letter == '-' || letter == '_'; });
-    for (char& letter : word)
-      letter = static_cast<char>(std::tolower(static_cast<uint8_t>(letter)));
-    return word;
+    return LowerCase(word);
   };
   std::set<std::string> known;
   for (const char* type : {"topic", "cluster"}) {

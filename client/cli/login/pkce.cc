@@ -3,7 +3,6 @@
 #include <openssl/rand.h>
 #include <openssl/sha.h>
 
-#include <algorithm>
 #include <array>
 
 #include "base/base64.h"
@@ -15,11 +14,7 @@ namespace {
 using Bits256 = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
 
 std::string UrlSafeText(const Bits256& bits) {
-  std::string text = Base64(std::string(bits.begin(), bits.end()));
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  std::erase(text, '=');
-  return text;
+  return UrlSafeBase64(std::string(bits.begin(), bits.end()));
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 
 #include <system_error>
 
-#include "base/saved_text.h"
+#include "base/text_file.h"
 #include "client/cli/machine/system.h"
 
 namespace jangada::client {
@@ -74,7 +74,7 @@ Result<ConfigFile> ConfigFile::Read(const std::string& path) {
   }
   TRY_ASSIGN(const std::string bytes, ReadWholeFile(file.path_));
   TRY_ASSIGN(file.effective_, EffectiveOptions(file.path_));
-  const std::string text = SavedText(bytes).value_or(bytes);
+  TRY_ASSIGN(const std::string text, DecodeText(bytes, path));
   TRY_ASSIGN(file.written_, Parse(text, AsYaml));
   file.opening_comment_ = OpeningComment(text);
   return file;

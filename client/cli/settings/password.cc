@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <cstring>
 
-#include "base/saved_text.h"
+#include "base/text_file.h"
 #include "base/utf8.h"
 
 namespace jangada::client {
@@ -42,8 +42,9 @@ Result<std::string> ReadPasswordFile(const std::string& path, const std::string&
                                                   std::strerror(error) +
                                                   "); name a file that holds the " + noun};
   }
-  return Checked(SavedText({buffer.data(), size}).value_or(""),
-                 "the " + noun + " in " + (path == "-" ? "standard input" : path));
+  const std::string what = "the " + noun + " in " + (path == "-" ? "standard input" : path);
+  TRY_ASSIGN(const std::string text, DecodeText({buffer.data(), size}, what));
+  return Checked(text, what);
 }
 
 Result<std::string> PromptPassword(const std::string& prompt) {

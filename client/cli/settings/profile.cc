@@ -11,7 +11,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "base/saved_text.h"
+#include "base/text_file.h"
 #include "client/cli/parser/suggest.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/settings/security_settings.h"
@@ -144,14 +144,10 @@ Result<Connection> UseProfile(const std::string& name, std::string because,
 }  // namespace
 
 Result<Profiles> ParseProfiles(const std::string& bytes, const std::string& path) {
-  const std::optional<std::string> text = SavedText(bytes);
-  if (!text) {
-    return Error{ErrorCode::kInvalidArgument,
-                 path + " is not a text file; save it as plain text in UTF-8"};
-  }
+  TRY_ASSIGN(const std::string text, DecodeText(bytes, path));
   Profiles profiles{.path = path, .exists = true, .default_name = {}, .by_name = {}};
   try {
-    const YAML::Node root = YAML::Load(*text);
+    const YAML::Node root = YAML::Load(text);
     if (root.IsNull()) return profiles;
     if (!root.IsMap()) return Wrong(path, root, "must hold 'profiles:' and, if wanted, 'default:'");
     for (const auto& entry : root) {
@@ -165,8 +161,7 @@ Result<Profiles> ParseProfiles(const std::string& bytes, const std::string& path
   } catch (const YAML::Exception& error) {
     return Error{ErrorCode::kInvalidArgument, path + ", line " +
                                                   std::to_string(error.mark.line + 1) +
-                                                  ": this is not valid YAML: " + error.msg +
-                                                  UnseenMistake(*text, error.mark.line + 1)};
+                                                  ": this is not valid YAML: " + error.msg};
   }
   return profiles;
 }

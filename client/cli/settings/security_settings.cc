@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cerrno>
 
 #include "base/invalid.h"
+#include "base/text.h"
 #include "client/cli/settings/password.h"
 #include "client/cli/settings/token_settings.h"
 
@@ -77,9 +77,7 @@ void DropOtherIdentity(const SecuritySettings& chosen, SecuritySettings* source)
 std::span<const SecuritySetting> AllSecuritySettings() { return kSettings; }
 
 std::string VariableOf(const SecuritySetting& setting) {
-  std::string name = std::string("JANGADA_") + setting.key;
-  for (char& c : name) c = static_cast<char>(std::toupper(c));
-  return name;
+  return "JANGADA_" + UpperCase(setting.key);
 }
 
 std::vector<Option> OptionsOf(SecuritySettings* values) {

@@ -33,7 +33,7 @@ Result<std::string> ReadClientSecret(const std::string& path) {
     return oauth::ReadSecretFile(path);
   }
   TRY_ASSIGN(const std::string secret, ReadPasswordFile(path, "client secret"));
-  return Trimmed(secret);
+  return std::string(Trimmed(secret));
 }
 
 Status AddStoredSession(const Connection& connection, SecurityOptions* options) {

@@ -1,11 +1,10 @@
 #include "client/mirror/source/options.h"
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
 #include <ranges>
 
 #include "base/invalid.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "client/mirror/source/key_stores.h"
 
@@ -13,12 +12,6 @@ namespace jangada::client::mirror {
 namespace {
 
 constexpr size_t kMostPropertiesBytes = 1 << 20;
-
-std::string InCapitals(std::string text) {
-  std::ranges::transform(text, text.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
-  return text;
-}
 
 /// A password may have landed in the list by a wrong line end, so no error quotes it.
 Result<std::vector<HostPort>> BootstrapOf(std::string list) {
@@ -39,7 +32,7 @@ Result<std::vector<HostPort>> BootstrapOf(std::string list) {
 }
 
 Status ReadSasl(const Properties& properties, SourceOptions& options) {
-  options.mechanism = InCapitals(FirstOf(properties, {"sasl.mechanism", "sasl.mechanisms"}));
+  options.mechanism = UpperCase(FirstOf(properties, {"sasl.mechanism", "sasl.mechanisms"}));
   if (options.mechanism != "PLAIN" && options.mechanism != "SCRAM-SHA-256" &&
       options.mechanism != "SCRAM-SHA-512") {
     return Invalid(
@@ -69,13 +62,12 @@ Result<SourceOptions> SourceOptionsFrom(const Properties& properties) {
     options.client_id = id;
   if (const std::string text = FirstOf(properties, {"request.timeout.ms"}); !text.empty()) {
     constexpr int64_t kLongestTimeoutMs = 3'600'000;
-    const char* const end = text.data() + text.size();
-    if (std::from_chars(text.data(), end, options.timeout_ms).ptr != end ||
-        options.timeout_ms < 1 || options.timeout_ms > kLongestTimeoutMs) {
+    options.timeout_ms = ParseInteger(text).value_or(0);
+    if (options.timeout_ms < 1 || options.timeout_ms > kLongestTimeoutMs) {
       return Invalid("request.timeout.ms must be a number from 1 to 3600000");
     }
   }
-  std::string protocol = InCapitals(FirstOf(properties, {"security.protocol"}));
+  std::string protocol = UpperCase(FirstOf(properties, {"security.protocol"}));
   const bool has_sasl = protocol == "SASL_PLAINTEXT" || protocol == "SASL_SSL";
   const bool has_tls = protocol == "SSL" || protocol == "SASL_SSL";
   if (!has_sasl && !has_tls && !protocol.empty() && protocol != "PLAINTEXT") {

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 from ._provider import ClientCredentials, Provider
-from ._tls import Tls, is_loopback, without_mark
+from ._tls import Tls, is_loopback
 from ._token_sources import Source, TokenCallback, TokenFile
 
 File = str | os.PathLike[str] | None
@@ -40,10 +40,12 @@ def _read_password(file: str | os.PathLike[str]) -> str:
     try:
         with open(file, "rb") as opened:
             data = opened.read(4096)
-        text = without_mark(data).decode()
+        text = data.decode("utf-8-sig")
     except (OSError, UnicodeError) as error:
         # Without the path, which may be the password itself, given by mistake.
-        raise ValueError(f"password_file must name a readable text file ({type(error).__name__})") from None
+        raise ValueError(f"password_file must name a readable file in UTF-8 ({type(error).__name__})") from None
+    if "\0" in text:
+        raise ValueError("password_file holds zero bytes; save it as UTF-8")
     return text.rstrip("\r\n")
 
 

@@ -3,13 +3,10 @@
 import codecs
 import contextlib
 import ipaddress
-import os
 import pathlib
 import re
 import socket
 import ssl
-import tempfile
-from collections.abc import Iterator
 
 import grpc
 
@@ -17,71 +14,33 @@ from ._errors import JangadaError
 
 PROBE_SECONDS = 1.0
 _PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"  # HTTP/2's, and an empty SETTINGS frame
-_PEM_BLOCK = re.compile(rb"-----BEGIN ([^-]*)-----(.*?)(?:(-----END \1-----)|\Z)", re.DOTALL)
+# OpenSSL silently skips a block that does not begin on a line of its own. With a `#` that is meant.
+_SKIPPED_BLOCK = re.compile(rb"^(?!-----BEGIN [^-\n]+-----[ \t\r]*$)[^#\n]*-----BEGIN", re.MULTILINE)
 # OpenSSL's X509_V_ERR_... codes.
 _OUTSIDE_DATES = {9: "is not valid yet; check the clocks", 10: "has expired; renew it"}
 _UNKNOWN_AUTHORITY = {2, 7, 18, 19, 20}
 _WRONG_NAME = {62, 64}
 
 
-def without_mark(data: bytes) -> bytes:
-    """A text file as UTF-8 without byte-order marks, which editors on Windows write; joined files have several."""
-    if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
-        data = data.decode("utf-16").encode()
-    elif len(data) >= 4 and (data[0] == data[2] == 0) != (data[1] == data[3] == 0):  # UTF-16 without a mark
-        data = data.decode("utf-16-le" if data[0] else "utf-16-be").encode()
-    return data.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
-
-
 def _read(path: str) -> bytes:
-    """The file's PEM blocks as OpenSSL reads them, whatever blanks and line ends it has. base/x509.cc does the same."""
-    lines = without_mark(pathlib.Path(path).read_bytes()).splitlines()
-    text = b"\n".join(line.strip() for line in lines if not line.lstrip().startswith(b"#"))
-    blocks: list[bytes] = []
-    for label, body, end in _PEM_BLOCK.findall(text):
-        if label.endswith((b"CERTIFICATE", b"PRIVATE KEY", b"CRL")):
-            has_headers = b":" in body  # as a key with a passphrase may
-            blocks += [b"-----BEGIN %s-----" % label, *([body.strip()] if has_headers else body.split()), end]
-    return b"\n".join([*blocks, b""])
-
-
-@contextlib.contextmanager
-def _normalized(path: str, data: bytes | None = None) -> Iterator[str]:
-    """A path to `data`, or else to what `_read` makes of the file, since the ssl module takes only paths.
-
-    Where the system allows it, the copy of a key stays in memory.
-    """
-    if (data := data or _read(path)) == pathlib.Path(path).read_bytes():
-        yield path
-    elif hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd"):
-        with open(os.memfd_create("pem"), "wb", buffering=0) as memory:
-            memory.write(data)
-            yield f"/proc/self/fd/{memory.fileno()}"
-    else:
-        with tempfile.TemporaryDirectory() as folder:
-            (copy := pathlib.Path(folder, "pem")).write_bytes(data)
-            yield str(copy)
-
-
-def _own_certificate_first(cert: str, key: str) -> bytes:
-    """The file's certificates, beginning with that of the key, which is the one that the ssl module accepts."""
-    certificates = [block[0] + b"\n" for block in _PEM_BLOCK.finditer(_read(cert)) if block[1] == b"CERTIFICATE"]
-    for own in certificates:
-        with contextlib.suppress(ssl.SSLError), _normalized(cert, own) as alone:
-            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_cert_chain(alone, key, password=lambda: b"")
-            return b"".join(sorted(certificates, key=own.__ne__))
-    return _read(cert)  # loading it will say what is wrong
+    """A PEM file without byte order marks, which gRPC does not skip. Raises ValueError."""
+    data = pathlib.Path(path).read_bytes().replace(codecs.BOM_UTF8, b"")
+    if b"\0" in data:
+        raise ValueError("not PEM text; convert DER and PKCS#12 to PEM, and save UTF-16 as UTF-8")
+    if _SKIPPED_BLOCK.search(data):
+        raise ValueError("a PEM block is indented or has missing line ends")
+    return data
 
 
 def trust(context: ssl.SSLContext, ca: str | None, argument: str) -> None:
     """The authorities of this file, or else the system's."""
     try:
         if ca:
-            with _normalized(ca) as authorities:
-                context.load_verify_locations(authorities)
+            _read(ca)
+            context.load_verify_locations(ca)
         else:
             context.load_default_certs()
-    except (OSError, UnicodeError) as error:
+    except (OSError, ValueError) as error:
         raise ValueError(f"{argument} must name a file of PEM certificates; {ca}: {error}") from None
 
 
@@ -111,15 +70,12 @@ class Tls:
         if cert:
             try:
                 key = key or (cert if b"PRIVATE KEY" in _read(cert) else str(pathlib.Path(cert).with_suffix(".key")))
-                secret = _read(key)
-                with _normalized(key, secret) as key_path:
-                    chain = _own_certificate_first(cert, key_path)
-                    with _normalized(cert, chain) as chain_path:
-                        self.context.load_cert_chain(chain_path, key_path, password=lambda: b"")
-                        _check_dates(cert, chain_path, key_path)
-            except (OSError, UnicodeError) as error:
-                raise ValueError("tls_cert and tls_key must name a PEM certificate and its key without a passphrase; "
-                                 f"{cert}, {key}: {error}") from None
+                secret, chain = _read(key), _read(cert)
+                self.context.load_cert_chain(cert, key, password=lambda: b"")
+                _check_dates(cert, key)
+            except (OSError, ValueError) as error:
+                raise ValueError("tls_cert and tls_key must name a PEM certificate, followed by its intermediates, and "
+                                 f"its key without a passphrase; {cert}, {key}: {error}") from None
         ca = ca or ssl.get_default_verify_paths().cafile
         self.credentials = grpc.ssl_channel_credentials(_read(ca) if ca else None, secret, chain)
 
@@ -133,7 +89,7 @@ def _trusting(protocol: int) -> ssl.SSLContext:
     return context
 
 
-def _check_dates(name: str, cert: str, key: str) -> None:
+def _check_dates(cert: str, key: str) -> None:
     """The ssl module reads dates only in a handshake, so the certificate is shown to a server in memory."""
     client, server = _trusting(ssl.PROTOCOL_TLS_CLIENT), _trusting(ssl.PROTOCOL_TLS_SERVER)
     for context in (client, server):
@@ -147,7 +103,7 @@ def _check_dates(name: str, cert: str, key: str) -> None:
             side.do_handshake()
         except ssl.SSLError as error:  # mostly: it waits for the other side
             if isinstance(error, ssl.SSLCertVerificationError) and error.verify_code in _OUTSIDE_DATES:
-                raise JangadaError(f"the certificate {name} {_OUTSIDE_DATES[error.verify_code]}",
+                raise JangadaError(f"the certificate {cert} {_OUTSIDE_DATES[error.verify_code]}",
                                    "PERMISSION_DENIED") from None
 
 

@@ -16,7 +16,6 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from ._errors import JangadaError
-from ._tls import without_mark
 
 MAX_TOKEN_BYTES = 64 << 10
 MAX_FILE_BYTES = 4 * MAX_TOKEN_BYTES
@@ -73,11 +72,11 @@ def read_line(file: str, argument: str) -> str:
     try:
         with open(file, "rb") as opened:
             data = opened.read(MAX_FILE_BYTES + 1)
-        line = without_mark(data).decode().strip()
+        line = data.decode("utf-8-sig").strip()
     except (OSError, ValueError) as error:
-        raise ValueError(f"{argument} must name a readable text file ({type(error).__name__})") from None
+        raise ValueError(f"{argument} must name a readable file in UTF-8 ({type(error).__name__})") from None
     if len(data) > MAX_FILE_BYTES or not line or not line.isprintable():
-        raise ValueError(f"{argument} must name a file with one line of text")
+        raise ValueError(f"{argument} must name a file with one line of text in UTF-8")
     return line
 
 

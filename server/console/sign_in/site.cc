@@ -1,8 +1,6 @@
 #include "server/console/sign_in/site.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cstdint>
 
 #include "base/invalid.h"
 #include "server/console/access.h"
@@ -79,20 +77,7 @@ std::string Site::SetCookie(Cookie cookie, const std::string& value) const {
 }
 
 std::string ParameterOf(const HttpRequest& request, std::string_view name) {
-  const std::string_view encoded = ValueInList(request.query, "&", name);
-  std::string text;
-  for (size_t i = 0; i < encoded.size(); ++i) {
-    const std::string_view hex = encoded.substr(i + 1, 2);
-    uint8_t byte = 0;
-    if (encoded[i] == '%' && hex.size() == 2 &&
-        std::from_chars(hex.begin(), hex.end(), byte, 16).ptr == hex.end()) {
-      text += static_cast<char>(byte);
-      i += 2;
-    } else {
-      text += encoded[i] == '+' ? ' ' : encoded[i];
-    }
-  }
-  return text;
+  return http::Unescape(ValueInList(request.query, "&", name));
 }
 
 Result<std::string> LinkTo(const std::string& endpoint, const http::Form& parameters) {

@@ -12,7 +12,7 @@ SignInStates::SignInStates(size_t max_blocks) : key_(RandomText()), max_blocks_(
 
 std::string SignInStates::Derive(std::string_view purpose, std::string_view text) const {
   const std::string message = std::string(purpose) + " " + std::string(text);
-  return UrlSafeText(security::Hmac(security::ScramMechanism::kSha256, key_, message));
+  return UrlSafeBase64(security::Hmac(security::ScramMechanism::kSha256, key_, message));
 }
 
 std::string SignInStates::SealOf(std::string_view fields, std::string_view browser) const {

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/invalid.h"
+#include "base/text.h"
 #include "server/security/oidc/verifier.h"
 
 namespace jangada::server::console {
@@ -17,11 +18,8 @@ constexpr double kLongestLifetimeMs = 1e12;
 /// No object: the token is no signed JWT.
 json ClaimsOf(const std::string& token) {
   if (!oauth::IsBearerToken(token) || std::ranges::count(token, '.') != 2) return {};
-  const size_t begin = token.find('.') + 1;
-  std::string payload = token.substr(begin, token.rfind('.') - begin);
-  std::ranges::replace(payload, '-', '+');
-  std::ranges::replace(payload, '_', '/');
-  return json::parse(FromBase64(payload).value_or(""), nullptr, /*allow_exceptions=*/false);
+  return json::parse(FromUrlSafeBase64(SplitIntoViews(token, '.')[1]).value_or(""), nullptr,
+                     /*allow_exceptions=*/false);
 }
 
 bool IsText(const json& value, const std::string& text) {

@@ -1,10 +1,10 @@
 // ListGroups, key 16, v0 to v5: the groups that this node coordinates; clients ask every node. The
 // filters (states from version 4, types from version 5) are compared without regard to case.
 #include <algorithm>
-#include <cctype>
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "server/groups/consumer_protocol.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
@@ -13,20 +13,14 @@
 namespace jangada::server::kafka {
 namespace {
 
-std::string Lower(std::string word) {
-  std::transform(word.begin(), word.end(), word.begin(),
-                 [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
-  return word;
-}
-
 /// The words that a client wants; none: all.
 class Filter {
  public:
   explicit Filter(const std::vector<std::string>& words) {
-    for (const std::string& word : words) words_.insert(Lower(word));
+    for (const std::string& word : words) words_.insert(LowerCase(word));
   }
   bool Passes(const std::string& word) const {
-    return words_.empty() || words_.contains(Lower(word));
+    return words_.empty() || words_.contains(LowerCase(word));
   }
 
  private:

@@ -4,6 +4,7 @@
 #include <memory>
 #include <set>
 
+#include "base/text.h"
 #include "server/cluster/topic_config.h"
 #include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/config_resources.h"
@@ -17,12 +18,8 @@ using Operation = IncrementalAlterConfigsRequest::Operation;
 constexpr size_t kLongestList = 64 << 10;
 
 std::vector<std::string> Split(const std::string& list) {
-  std::vector<std::string> words;
-  for (size_t begin = 0; begin < list.size();) {
-    const size_t comma = std::min(list.find(',', begin), list.size());
-    words.push_back(list.substr(begin, comma - begin));
-    begin = comma + 1;
-  }
+  std::vector<std::string> words = SplitAt(list, ',');
+  std::erase(words, "");
   return words;
 }
 
@@ -34,9 +31,7 @@ std::string ChangedList(const std::string& now, Operation operation, const std::
   for (const std::string& word : changes) {
     if (operation == Operation::kAppend && changed.erase(word) > 0) words.push_back(word);
   }
-  std::string list;
-  for (const std::string& word : words) list += (list.empty() ? "" : ",") + word;
-  return list;
+  return Joined(words, ",");
 }
 
 std::string ValueNow(const Broker& broker, const std::string& topic_name,

@@ -1,10 +1,10 @@
 #include "server/node/checks/self_check.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "server/config/security_config.h"
 #include "server/net/tls_context.h"
 #include "server/node/checks/option_report.h"
@@ -158,8 +158,8 @@ void SelfCheck::CheckTopics(footing::Faults& faults) const {
   for (const auto& [topic, why] : refusing_topics::List(context_.services.broker().DateMs())) {
     // With ACLs, not every reader of the status may know every topic.
     const bool is_named = !context_.config.security.acls;
-    std::string reason = ErrorCodeName(why);
-    for (char& c : reason) c = c == '_' ? ' ' : static_cast<char>(std::tolower(c));
+    std::string reason = LowerCase(ErrorCodeName(why));
+    std::ranges::replace(reason, '_', ' ');
     faults.push_back(
         {.kind = "topic_refuses",
          .what = "refused the last batches of " + (is_named ? "topic " + topic : "a topic"),

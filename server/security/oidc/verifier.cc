@@ -1,7 +1,6 @@
 #include "server/security/oidc/verifier.h"
 
 #include <algorithm>
-#include <cctype>
 #include <deque>
 #include <sstream>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "base/cut_text.h"
 #include "base/oauth.h"
 #include "base/printable.h"
+#include "base/text.h"
 #include "server/security/oidc/json_fields.h"
 #include "server/security/user.h"
 
@@ -25,12 +25,7 @@ std::string Shown(const std::string& text) {
   return "'" + Printable(CutText(text, kMaxShownBytes)) + "'";
 }
 
-Json DecodePart(std::string_view part) {
-  std::string text(part);
-  std::ranges::replace(text, '-', '+');
-  std::ranges::replace(text, '_', '/');
-  return ParseJson(FromBase64(text).value_or(""));
-}
+Json DecodePart(std::string_view part) { return ParseJson(FromUrlSafeBase64(part).value_or("")); }
 
 struct Jwt {
   Json header;
@@ -58,10 +53,7 @@ Status CheckHeader(const Json& header) {
   }
   if (header.contains("crit")) return Grant::Refusal("the token needs extensions (crit)");
   // Providers sign notices of logouts and of other events with the same keys.
-  std::string type = TextIn(header, "typ");
-  for (char& letter : type) {  // RFC 7515, section 4.1.9
-    letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  }
+  const std::string type = LowerCase(TextIn(header, "typ"));  // RFC 7515, section 4.1.9
   if (type.ends_with("+jwt") && type != "at+jwt" && type != "application/at+jwt") {
     return Grant::Refusal("the token is of the type " + Shown(type) + "; send an access token");
   }

@@ -82,9 +82,12 @@ class CredentialsTest(unittest.TestCase):
     def test_passwords_come_from_files_as_editors_save_them(self) -> None:
         file = self.cluster.folder / "saved"
         words = [*self.tls, "--user", "root", "--password-file"]
-        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+        for encoding in ("utf-8", "utf-8-sig"):
             file.write_bytes(f"{self.password}\r\n".encode(encoding))
             self.assertEqual(self.who(*words, file), "User:root")
+        for encoding in ("utf-16", "utf-16-le"):
+            file.write_text(self.password, encoding)
+            self.refused("is not UTF-8 text", *words, file, "whoami", code=2)
         for text in ("", f"{self.password}\nmore", "x" * 9000):
             file.write_text(text)
             self.refused("must be one line", *words, file, "whoami", code=2)

@@ -410,7 +410,7 @@ TEST(ConfigTest, BlanksAndCapitalsDoNotChangeNumbersAndWords) {
   EXPECT_THAT(loaded.config.cluster.seed_nodes, SizeIs(2));
 }
 
-TEST(ConfigTest, EveryWayToSaveAFileGivesTheSameConfig) {
+TEST(ConfigTest, EveryFileInUtf8GivesTheSameConfigAndOthersAreRefused) {
   const std::string clean = "# a node\nnode:\n  id: 7\n  rack: b\n";
   std::string windows = "\xef\xbb\xbf", macintosh, utf16 = "\xff\xfe";
   for (const char c : clean) {
@@ -419,34 +419,33 @@ TEST(ConfigTest, EveryWayToSaveAFileGivesTheSameConfig) {
     utf16 += c;
     utf16 += '\0';
   }
-  for (const std::string& saved : {clean, windows, macintosh, utf16, utf16.substr(2)}) {
+  for (const std::string& saved : {clean, windows, macintosh}) {
     const LoadedConfig loaded = FromYaml(saved);
     EXPECT_THAT(loaded.problems, IsEmpty());
     EXPECT_EQ(loaded.config.node.id, 7);
     EXPECT_EQ(loaded.config.node.rack, "b");
   }
-  EXPECT_THAT(FromYaml(std::string("PK\3\4\0\0", 6)).problems,
-              ElementsAre("test.yaml: is not a text file; save it as plain text in UTF-8."));
-}
-
-TEST(ConfigTest, TextOfAnOlderEncodingIsRefusedWhereItWouldMeanSomethingElse) {
-  EXPECT_THAT(FromYaml("# caf\xe9\nshards: 2\n").problems, IsEmpty()) << "a remark";
-  EXPECT_THAT(FromYaml("node: {rack: caf\xe9}\n").problems,
+  for (const std::string& saved : {utf16, utf16.substr(2), std::string("data_dir: caf\xe9\n")}) {
+    EXPECT_THAT(FromYaml(saved).problems,
+                ElementsAre("test.yaml: is not UTF-8 text; save it as UTF-8."));
+  }
+  EXPECT_THAT(FromSettings({"node.rack=caf\xe9"}).problems,
               ElementsAre(StartsWith("node.rack: is not written in UTF-8")));
-  const std::string folder = ::testing::TempDir() + "/caf\xe9." + std::to_string(getpid());
-  const std::string yaml = "data_dir: " + folder + "\n";
-  EXPECT_THAT(FromYaml(yaml).problems,
-              ElementsAre(StartsWith("data_dir: is not written in UTF-8")));
-  std::filesystem::create_directory(folder);
-  EXPECT_THAT(FromYaml(yaml).problems, IsEmpty()) << "the folder that is there is meant";
-  std::filesystem::remove(folder);
 }
 
-TEST(ConfigTest, WhatNobodySeesInABrokenLineIsNamed) {
-  EXPECT_THAT(FromYaml("node:\n\tid: 7\n").problems,
-              ElementsAre(HasSubstr("; line 2 begins with a tab")));
-  EXPECT_THAT(FromYaml("node:\n  id:\u00a07\n  rack: b\n").problems,
-              ElementsAre(HasSubstr("; line 2 holds a no-break space")));
+TEST(ConfigTest, TimesAndSizesTakeTheUnitsOfTheCommandLine) {
+  const LoadedConfig loaded = FromYaml(
+      "topics.default_retention_ms: 7d\ngroups.offsets_retention_minutes: 1h30m\n"
+      "storage.cache_bytes: 1 GB\n");
+  EXPECT_THAT(loaded.problems, IsEmpty());
+  EXPECT_EQ(loaded.config.topics.default_retention_ms, 604'800'000);
+  EXPECT_EQ(loaded.config.groups.offsets_retention_minutes, 90);
+  EXPECT_EQ(loaded.config.storage.cache_bytes, 1'000'000'000);
+  for (const char* wrong : {"groups.offsets_retention_minutes=90s", "trash.retention_ms=1.5",
+                            "trash.retention_ms=1GiB", "storage.cache_bytes=7d", "shards=1s"}) {
+    EXPECT_THAT(FromSettings({wrong}).problems, ElementsAre(HasSubstr("is not valid here")))
+        << wrong;
+  }
 }
 
 TEST(ConfigTest, ASecondDocumentIsNotLeftOutSilently) {

@@ -135,7 +135,7 @@ class NodeTest(unittest.TestCase):
                                   cwd=self.file.parent, capture_output=True, text=True, timeout=60)
             self.assertNotEqual(done.returncode, 0)
             self.assertFalse((self.file.parent / "data").exists())
-            self.assertIn("cannot be read" if text is None else "must hold one line", done.stderr)
+            self.assertIn("is no file that" if text is None else "must hold one line", done.stderr)
             self.assertNotIn("secret", done.stderr)
 
     def test_waiting_calls_are_bounded_and_hinder_neither_others_nor_a_stop(self) -> None:

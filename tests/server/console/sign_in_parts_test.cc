@@ -17,7 +17,7 @@ namespace {
 constexpr int64_t kStateUs = SignInStates::kLifetimeUs;
 
 Tokens TokensOfSize(size_t bytes) { return {.bearer = std::string(bytes, 't')}; }
-std::string JwtWith(const std::string& claims) { return "e30." + UrlSafeText(claims) + ".c2ln"; }
+std::string JwtWith(const std::string& claims) { return "e30." + UrlSafeBase64(claims) + ".c2ln"; }
 
 TEST(SignInStatesTest, AStateIsGoodOnceInItsBrowserAtItsNodeUntilItExpires) {
   SignInStates states;

@@ -72,9 +72,9 @@ TEST(S3Address, AMistakeNamesItsOptionAndQuotesNothing) {
                           "s3://logs//x", "s3://logs/../x", "s3://logs/a\nb"}) {
     EXPECT_THAT(Resolved({.url = url}), names("url")) << url;
   }
-  for (const char* url :
-       {"host:9000", "ftp://host", "http://", "http://host/logs", "http://host:0",
-        "http://host:65536", "http://host:", "http://a b", "http://u:hunter2@host"}) {
+  for (const char* url : {"host:9000", "ftp://host", "http://", "http://host/logs", "http://host:0",
+                          "http://host:65536", "http://host:", "http:/host", "http://host?a",
+                          "http://a b", "http://u:hunter2@host"}) {
     EXPECT_THAT(Resolved({.url = "s3://logs", .endpoint = url}), names("endpoint")) << url;
     EXPECT_THAT(Resolved({.url = "s3://logs", .proxy = url}), names("proxy")) << url;
   }
@@ -116,8 +116,8 @@ TEST(CredentialsFile, IsReadAsPeopleWriteIt) {
                            "a/b+c=\n[x]\naws_session_token=t",
                            "# ours\r\n[ default ] ; a\r\n\taws_access_key_id=id "
                            "\r\naws_secret_access_key: a/b+c= # b\r\n",
-                           "AWS_ACCESS_KEY_ID=\"id\"\rAWS_SECRET_ACCESS_KEY='a/b+c='",
-                           "[default]\n#aws_session_token = t\naws_access_key_id\u00a0=\u00a0id\n"
+                           "AWS_ACCESS_KEY_ID=\"id\"\nAWS_SECRET_ACCESS_KEY='a/b+c='",
+                           "[default]\n#aws_session_token = t\naws_access_key_id\t=\tid\n"
                            "aws_secret_access_key=a/b+c="}) {
     const Result<Credentials> read = ParseCredentialsFile(text, "default");
     EXPECT_TRUE(read.ok() && *read == (Credentials{"id", "a/b+c="})) << text;

@@ -53,7 +53,7 @@ TEST(Values, WhatIsWrittenIsWhatPeopleRead) {
 }
 
 TEST(Values, DurationsAreReadAsTheyAreWritten) {
-  for (const int64_t ms : {1, 500, 10'000, 60'000, 3'600'000}) {
+  for (const int64_t ms : {1, 500, 10'000, 60'000, 3'600'000, 5'401'000}) {
     EXPECT_EQ(ParseDuration(DurationText(ms)), ms);
   }
 }
