@@ -84,7 +84,7 @@ void ApplyYaml(Draft& draft, const std::string& bytes, const std::string& source
     FlattenYaml(root, "", pairs, problems);
   } catch (const YAML::Exception& error) {
     problems.push_back(source + ": is not valid YAML: line " + std::to_string(error.mark.line + 1) +
-                       ": " + error.msg + ".");
+                       ": " + error.msg + "; indent and separate with plain spaces, not tabs.");
     return;
   }
   std::set<std::string> seen;

@@ -159,9 +159,10 @@ Result<Profiles> ParseProfiles(const std::string& bytes, const std::string& path
                        DidYouMean(profiles.default_name, NamesIn(profiles), ""));
     }
   } catch (const YAML::Exception& error) {
-    return Error{ErrorCode::kInvalidArgument, path + ", line " +
-                                                  std::to_string(error.mark.line + 1) +
-                                                  ": this is not valid YAML: " + error.msg};
+    return Error{ErrorCode::kInvalidArgument,
+                 path + ", line " + std::to_string(error.mark.line + 1) +
+                     ": this is not valid YAML: " + error.msg +
+                     "; indent and separate with plain spaces, not tabs"};
   }
   return profiles;
 }
