@@ -10,7 +10,7 @@
 
 namespace jangada::client {
 
-/// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
+/// Errors: the service's.
 struct BackupCalls {
   Result<v1::DescribeBackupResponse> Describe() const;
   Result<v1::RestorePlan> PlanRestore(const v1::PlanRestoreRequest& request) const;

@@ -19,7 +19,7 @@ struct ClusterOption {
   std::string help;
 };
 
-/// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
+/// Errors: the service's.
 struct ClusterConfigCalls {
   Result<std::vector<ClusterOption>> List() const;
   Status Alter(const std::map<std::string, std::string>& values,

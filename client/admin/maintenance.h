@@ -13,8 +13,7 @@ namespace jangada::client {
 
 class Channels;
 
-/// proto/jangada/v1/maintenance.proto says what each means. kUnsupportedVersion: the node runs an
-/// older release.
+/// proto/jangada/v1/maintenance.proto says what each means.
 class MaintenanceCalls {
  public:
   struct StopVerdict {

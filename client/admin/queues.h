@@ -19,7 +19,7 @@ struct DeadJob {
   std::string unreadable = {};  // why the record has only its offset; empty: it is whole
 };
 
-/// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
+/// Errors: the service's.
 struct QueueCalls {
   Status Create(const v1::CreateQueueRequest& request) const;
   Status Alter(const v1::AlterQueueRequest& request) const;

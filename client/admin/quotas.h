@@ -19,7 +19,7 @@ struct QuotaView {
   std::optional<int64_t> fetch = {};
 };
 
-/// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
+/// Errors: the service's.
 struct QuotaCalls {
   Result<std::vector<QuotaView>> List() const;
   /// A rate that is absent stays as it is; 0 removes it.

@@ -41,7 +41,7 @@ struct AclListView {
   std::vector<std::string> warnings = {};  // of ACLs that match nobody
 };
 
-/// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
+/// Errors: the service's.
 /// REQUIRES: words for enums are known ones, and all text is UTF-8.
 struct SecurityCalls {
   Result<std::vector<UserView>> ListUsers() const;

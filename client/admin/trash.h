@@ -23,7 +23,7 @@ struct TrashView {
   int64_t retention_ms = 0;   // 0: deleted topics are erased at once
 };
 
-/// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
+/// Errors: the service's.
 struct TrashCalls {
   Result<TrashView> List(bool check_replicas = false) const;
   /// `id` and `new_name` may be empty.

@@ -80,7 +80,7 @@ class Client {
   /// Has all replicas of these partitions (none: all) remove their superseded records now, and
   /// starts the compaction of a topic that awaits it. Returns each partition's clean point;
   /// DescribePartitions shows the progress. kUnknownTopic; kFailedPrecondition: the topic's policy
-  /// does not include `compact`, or an upgrade is not finalized.
+  /// does not include `compact`.
   Result<std::map<int32_t, int64_t>> CompactTopic(const std::string& topic,
                                                   const std::vector<int32_t>& partitions,
                                                   int64_t timeout_ms);

@@ -30,7 +30,7 @@ class ConditionalWriter {
 
   /// Appends all records as one batch at `expected_offset`, or none. A refusal is no error. A lost
   /// answer is asked for again, so a writer that has won is told so. kTimeout: the outcome is
-  /// unknown; read the partition at that offset. kUnsupportedVersion: a node is too old for it.
+  /// unknown; read the partition at that offset.
   /// Also kUnknownTopic, kRecordTooLarge, kInvalidArgument, kFailedPrecondition (a mirror).
   Result<AppendOutcome> AppendAt(int64_t expected_offset, const std::vector<Record>& records,
                                  int64_t timeout_ms);

@@ -52,8 +52,8 @@ class QueueWorker {
 
   /// The next record; none when the timeout has passed, or after Wakeup. An error comes for good:
   /// kPermissionDenied, kInvalidArgument, kFailedPrecondition (a limit; a consumer group has the
-  /// name), kShuttingDown (it is closed). Transient errors, an unfinished upgrade among them, are
-  /// retried, and reported to ClientOptions::on_warning if they last.
+  /// name), kShuttingDown (it is closed). Transient errors are retried, and reported to
+  /// ClientOptions::on_warning if they last.
   Result<std::optional<QueueDelivery>> Next(int64_t timeout_ms);
 
   /// Ends one Next that waits, or else the next one. Not from a signal handler.

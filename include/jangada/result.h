@@ -58,7 +58,7 @@ std::ostream& operator<<(std::ostream& out, ErrorCode code);
 
 /// Tells apart some errors that share a code, so that no program has to search their messages.
 enum class ErrorReason {
-  kUnspecified,         // also in every error of a node of 0.5.0 or earlier
+  kUnspecified,
   kCutOff,              // the node has no contact with a majority of the nodes: ask another one
   kTopicNotAuthorized,  // the caller lacks a right on a topic
   kEveryRecordRefused,  // no part of the batch would be accepted either

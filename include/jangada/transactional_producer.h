@@ -50,7 +50,7 @@ class TransactionalProducer {
  public:
   /// Fences the id's earlier producer, aborts its open transaction, and blocks until all its
   /// transactions have ended everywhere. `client` outlives the producer. kInvalidArgument;
-  /// kFailedPrecondition: a limit is reached, or the cluster's upgrade is not finalized.
+  /// kFailedPrecondition: a limit is reached.
   static Result<std::unique_ptr<TransactionalProducer>> Make(Client& client,
                                                              TransactionOptions options,
                                                              int64_t timeout_ms);
