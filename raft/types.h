@@ -35,7 +35,7 @@ enum class EntryType : uint8_t {
   kRecords = 2,     // payload: one Kafka RecordBatch v2; the only type that uses offsets
   kCommand = 3,     // payload: a state machine's own command (trim, controller records, ...)
   /// Stands for a run of committed entries of one term, none of them a membership, which compaction
-  /// has removed. No payload. From kCompactionFeatureLevel on.
+  /// has removed. No payload.
   kGap = 4,
 };
 

@@ -13,19 +13,6 @@ namespace {
 /// A piece counts as so many bytes at least, so that pieces without batches have a bound too.
 constexpr size_t kLeastPieceBytes = 64;
 
-/// Where reading goes on after an answer. A hole in that of a node without transactions means that
-/// records were lost on the way.
-Result<int64_t> EndOf(const TopicPartition& where, const Fetched& fetched, int64_t next_offset) {
-  if (fetched.may_have_holes) return std::max(next_offset, fetched.next_offset);
-  for (const Bytes& batch : fetched.batches) {
-    TRY_ASSIGN(const auto header, storage::ReadBatchHeader(batch.view()));
-    if (header.base_offset > next_offset)
-      return MissingRecord(where, next_offset, header.base_offset);
-    next_offset = std::max(next_offset, header.base_offset + header.last_offset_delta + 1);
-  }
-  return next_offset;
-}
-
 size_t BytesOf(const std::vector<Bytes>& batches) {
   size_t bytes = 0;
   for (const Bytes& batch : batches) bytes += batch.size();
@@ -295,24 +282,23 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
   Fetched& fetched = reply.value();
   if (partition->topic_id.empty()) partition->topic_id = fetched.topic_id;
   if (partition->cluster_id.empty()) partition->cluster_id = fetched.cluster_id;
-  const auto end = EndOf(where, fetched, partition->next_offset);
-  if (!end.ok()) return Fail(where, end.error());
-  partition->is_caught_up = *end == partition->next_offset || *end >= fetched.high_watermark;
+  // Transactions and compaction leave holes, so the node says where reading goes on.
+  const int64_t end = std::max(partition->next_offset, fetched.next_offset);
+  partition->is_caught_up = end == partition->next_offset || end >= fetched.high_watermark;
   if (!partition->is_caught_up)
     partition->fetch_size.OnAnswerWithBacklog(core_.loop.NowUs() - partition->asked_us);
-  if (*end > partition->next_offset) {
+  if (end > partition->next_offset) {
     const size_t bytes = std::max(kLeastPieceBytes, BytesOf(fetched.batches));
     partition->buffered_bytes += bytes;
     buffered_bytes_ += bytes;
     ahead_.Push({.where = where,
                  .generation = partition->generation,
-                 .from = std::exchange(partition->next_offset, *end),
-                 .end = *end,
+                 .from = std::exchange(partition->next_offset, end),
+                 .end = end,
                  .batches = std::move(fetched.batches),
                  .high_watermark = fetched.high_watermark,
                  .log_start_offset = fetched.log_start_offset,
                  .bytes = bytes,
-                 .may_have_holes = fetched.may_have_holes,
                  .topic_id = partition->topic_id},
                 static_cast<size_t>(options_.fetch_bytes));
   } else {

@@ -61,13 +61,13 @@ Result<storage::BatchHeader> DecodeNextBatch(ReadAhead::Piece* piece) {
   return header;
 }
 
-}  // namespace
-
 Error MissingRecord(const TopicPartition& where, int64_t offset, int64_t instead) {
   return {ErrorCode::kDataCorrupt, "the record at offset " + std::to_string(offset) + " of " +
                                        TopicAndPartition(where) +
                                        " is missing: the node answered " + std::to_string(instead)};
 }
+
+}  // namespace
 
 Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, size_t max_records,
                                         ReadAhead& ahead) {
@@ -81,9 +81,6 @@ Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, size_t max_reco
       Record& record = piece->decoded[piece->next_record];
       if (record.offset < next_offset) continue;  // the batch begins before what was asked for
       if (records.size() == max_records && CutAt(next_offset, piece, ahead)) return records;
-      if (record.offset > next_offset && !piece->may_have_holes) {
-        return MissingRecord(piece->where, next_offset, record.offset);
-      }
       next_offset = record.offset + 1;
       bytes += MemoryOf(record);
       records.push_back(std::move(record));
@@ -95,14 +92,12 @@ Result<std::vector<Record>> DecodePiece(ReadAhead::Piece* piece, size_t max_reco
       if (!records.empty() && CutAt(next_offset, piece, ahead)) return records;
       return header.error();
     }
-    if (piece->may_have_holes) next_offset = std::max(next_offset, header->base_offset);
+    next_offset = std::max(next_offset, header->base_offset);
     if (piece->decoded.empty()) {  // its records were lost, and an operator has given them up
       next_offset = std::max(next_offset, header->base_offset + header->last_offset_delta + 1);
     }
   }
-  if (next_offset > piece->end || (next_offset < piece->end && !piece->may_have_holes)) {
-    return MissingRecord(piece->where, next_offset, piece->end);
-  }
+  if (next_offset > piece->end) return MissingRecord(piece->where, next_offset, piece->end);
   return records;
 }
 

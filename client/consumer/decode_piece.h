@@ -10,9 +10,6 @@
 
 namespace jangada::client {
 
-/// kDataCorrupt: the node answered `instead` in place of `offset`.
-Error MissingRecord(const TopicPartition& where, int64_t offset, int64_t instead);
-
 /// What follows the first `max_records` goes back to `ahead`, and `piece` is cut before it. So it
 /// is once the records are large, since batches may expand a thousandfold, and before a damaged
 /// batch that follows good records. kDataCorrupt.

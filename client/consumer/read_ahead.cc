@@ -12,7 +12,7 @@ namespace {
 
 bool Continues(const ReadAhead::Piece& first, const ReadAhead::Piece& second) {
   return !first.error && !second.error && first.generation == second.generation &&
-         first.end == second.from && first.may_have_holes == second.may_have_holes;
+         first.end == second.from;
 }
 
 }  // namespace

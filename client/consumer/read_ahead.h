@@ -30,7 +30,6 @@ class ReadAhead {
     int64_t high_watermark = 0;
     int64_t log_start_offset = 0;
     size_t bytes = 0;
-    bool may_have_holes = false;  // inside batches, between and around them
     std::string topic_id = {};
     std::optional<Error> error = {};
     // How far polls have come. A batch is decoded once, however many polls share its records.

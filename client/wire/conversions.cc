@@ -150,17 +150,12 @@ v1::ListOffsetsRequest ToRequest(const std::vector<OffsetQuery>& queries, Isolat
 
 static Reply<OffsetAnswer> ToOffset(const v1::ListOffsetsResponse::Answer& answer) {
   if (answer.has_error()) return FailureOf(answer.error());
-  return OffsetAnswer{
-      .offset = answer.offset(),
-      .timestamp_ms = answer.timestamp_ms(),
-      .leader_epoch = answer.leader_epoch(),
-      .last_stable_offset =
-          answer.has_last_stable_offset() ? answer.last_stable_offset() : answer.offset(),
-      .records_end_offset =
-          answer.has_records_end_offset() ? answer.records_end_offset() : answer.offset(),
-      .deleted_records_end_offset = answer.has_deleted_records_end_offset()
-                                        ? answer.deleted_records_end_offset()
-                                        : answer.offset()};
+  return OffsetAnswer{.offset = answer.offset(),
+                      .timestamp_ms = answer.timestamp_ms(),
+                      .leader_epoch = answer.leader_epoch(),
+                      .last_stable_offset = answer.last_stable_offset(),
+                      .records_end_offset = answer.records_end_offset(),
+                      .deleted_records_end_offset = answer.deleted_records_end_offset()};
 }
 
 Reply<std::vector<Reply<OffsetAnswer>>> ToOffsets(const v1::ListOffsetsResponse& response,
@@ -250,7 +245,6 @@ Fetched ToFetched(v1::FetchResponse& response) {
                   .next_offset = response.next_offset(),
                   .high_watermark = response.high_watermark(),
                   .log_start_offset = response.log_start_offset(),
-                  .may_have_holes = response.has_last_stable_offset(),
                   .topic_id = response.topic_id(),
                   .cluster_id = response.cluster_id()};
   if (fetched.cluster_id == kUnknownClusterId) fetched.cluster_id.clear();

@@ -48,7 +48,6 @@ struct Fetched {
   int64_t next_offset = 0;
   int64_t high_watermark = 0;
   int64_t log_start_offset = 0;
-  bool may_have_holes = false;  // the node knows transactions, and perhaps compaction
   std::string topic_id = {};    // empty from older nodes
   std::string cluster_id = {};  // the same
 };

@@ -64,11 +64,6 @@ Callback<Status> BackupCoordinator::BeginTask() {
 
 void BackupCoordinator::BeginBackup(const ClusterMetadata& metadata) {
   if (!HasRecordTopics(metadata)) return;
-  if (metadata.feature_level < kBucketFeatureLevel) {
-    problem_ =
-        "the backup begins once the upgrade is finalized: `jangada cluster finalize-upgrade`";
-    return;
-  }
   const Uuid id = metadata.cluster_id;
   Steps()
       .Then([this, id](const Next& next) { probe_.Run(id, bucket::NotingTrouble<void>(next)); })

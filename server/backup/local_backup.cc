@@ -182,9 +182,7 @@ void LocalBackup::CallNodes(const PeerCall& call, Callback<std::vector<backup::N
   const ClusterMetadataPtr metadata = node_.metadata.Get();
   std::vector<NodeId> nodes{node_.broker.self()};
   for (const auto& [id, node] : metadata->nodes) {
-    const bool can_answer =
-        metadata->feature_level >= kBucketFeatureLevel && !node.disk_id.IsZero();
-    if (id != node_.broker.self() && can_answer) nodes.push_back(id);
+    if (id != node_.broker.self() && !node.disk_id.IsZero()) nodes.push_back(id);
   }
   std::ranges::sort(nodes);
   auto replies = Gather<backup::NodeAnswer>(nodes.size(), std::move(done));

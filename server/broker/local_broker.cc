@@ -311,12 +311,7 @@ void LocalBroker::InspectController(Callback<Result<PartitionView>> done) {
   if (!leader || *leader == self_) return DescribeController(controller_, self_, std::move(done));
   transport_.Call(*leader, peer_calls::Inspect(peer_calls::ControllerLog()), kForwardTryUs,
                   [done = std::move(done)](const Result<Bytes>& answer) mutable {
-                    Result<PartitionView> view = peer_calls::InspectAnswer(answer);
-                    if (!view.ok() && view.error().code == ErrorCode::kUnknownTopic) {
-                      view = Error{ErrorCode::kFailedPrecondition,
-                                   "the controller's leader runs an older program; upgrade it"};
-                    }
-                    done(std::move(view));
+                    done(peer_calls::InspectAnswer(answer));
                   });
 }
 

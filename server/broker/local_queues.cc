@@ -15,8 +15,8 @@ namespace {
 
 constexpr int64_t kLettersTimeoutUs = 5'000'000;
 
-Status CheckHeartbeat(const ClusterMetadata& metadata, QueueHeartbeat& request) {
-  TRY(CheckQueueName(metadata, request.queue));
+Status CheckHeartbeat(QueueHeartbeat& request) {
+  TRY(CheckQueueName(request.queue));
   if (request.member.size() > kMaxQueueMemberBytes || request.epoch < QueueHeartbeat::kLeaves) {
     return Invalid("a worker's id has at most 256 bytes, and its epoch is -1 or more");
   }
@@ -127,12 +127,8 @@ void LocalQueues::AppendLetters(queue_calls::Letters letters, Callback<Result<Qu
 // ---- at any node ----
 
 void LocalQueues::Heartbeat(QueueHeartbeat request, Callback<QueueAssignment> done) {
-  if (const Status valid = CheckHeartbeat(*broker().metadata(), request); !valid.ok()) {
-    const ErrorCode code = valid.error().code;
-    GroupError error = GroupError::kInvalidRequest;
-    if (code == ErrorCode::kUnsupportedVersion) error = GroupError::kNotEnabled;
-    if (code == ErrorCode::kUnavailable) error = GroupError::kNotAvailable;
-    return done({error, valid.error().message});
+  if (const Status valid = CheckHeartbeat(request); !valid.ok()) {
+    return done({GroupError::kInvalidRequest, valid.error().message});
   }
   const std::string queue = request.queue;
   broker().groups().FindCoordinator(
@@ -196,10 +192,9 @@ void LocalQueues::CheckIsEmpty(const std::string& queue, Callback<Status> done) 
 }
 
 void LocalQueues::Change(QueueChange change, Callback<Status> done) {
-  if (const Status valid = CheckQueueName(*broker().metadata(), change.name); !valid.ok()) {
+  if (const Status valid = CheckQueueName(change.name); !valid.ok()) {
     return done(valid);
   }
-  if (broker().metadata()->feature_level < kLetterWriterFeatureLevel) change.requester = {};
   const std::string name = change.name;
   const bool needs_no_workers = change.kind != QueueChange::Kind::kConfigure;
   auto submit = [this, change = std::move(change),

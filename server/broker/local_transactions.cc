@@ -8,7 +8,6 @@
 #include "server/broker/group_broker.h"
 #include "server/broker/local_groups.h"
 #include "server/broker/partition_access.h"
-#include "server/controller/upgrade.h"
 #include "server/transactions/transactional_id.h"
 
 namespace jangada::server {
@@ -18,23 +17,11 @@ Error NoCoordinator() {
   return {ErrorCode::kUnavailable, "no node coordinates the transactional id just now; try again"};
 }
 
-/// A new cluster raises its feature level by itself, once it has heard from all its nodes.
-bool IsAboutToFinalize(const Broker& broker) {
-  return NeverHeldATopic(*broker.metadata()) &&
-         std::ranges::none_of(broker.Nodes(), [](const auto& node) {
-           return node.second.live &&
-                  node.second.condition.feature_level < kTransactionsFeatureLevel;
-         });
-}
-
 /// Whether only an operator can make way for the topic of transactions. Clients give up after such
 /// an answer, so it is not for nodes that are down or drained.
 bool NeedsOperator(const Broker& broker) {
-  const ClusterMetadataPtr metadata = broker.metadata();
-  if (const auto topic = metadata->FindTopic(kTransactionsTopic)) {
-    return topic->kind != TopicKind::kTransactions;
-  }
-  return metadata->feature_level < kTransactionsFeatureLevel && !IsAboutToFinalize(broker);
+  const auto topic = broker.metadata()->FindTopic(kTransactionsTopic);
+  return topic != nullptr && topic->kind != TopicKind::kTransactions;
 }
 
 }  // namespace
@@ -59,7 +46,6 @@ Result<NodeId> LocalTransactions::KnownCoordinator(const std::string& transactio
   return hint->leader;
 }
 
-/// The controller's leader judges the feature level: this node's metadata may be old.
 void LocalTransactions::FindCoordinator(std::string transactional_id,
                                         Callback<Result<NodeId>> done) {
   if (const Status valid = transactions::CheckTransactionalId(transactional_id); !valid.ok()) {

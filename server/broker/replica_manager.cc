@@ -84,7 +84,6 @@ ReplicaManager::ReplicaManager(Context context, std::vector<storage::GroupState>
                              .shards = static_cast<uint32_t>(shards),
                              .interval_us = config.raft.heartbeat_ms * 1000},
       .date = &context_.date,
-      .peer_levels = context_.peer_levels,
       .cleaner = context_.cleaner,
       .max_elections = context_.base.replica.max_elections};
   for (size_t i = 0; i < shards; ++i) {
@@ -298,7 +297,6 @@ PartitionOptions ReplicaManager::PartitionOptionsOf(const TopicInfo& topic,
   options.max_transaction_timeout_ms = context_.config.transactions.max_timeout_ms;
   options.replica = std::move(replica);
   options.config = ConfigOf(topic);
-  options.feature_level = [&metadata = context_.metadata] { return metadata.Get()->feature_level; };
   options.headers_true_from_ms = [&metadata = context_.metadata] {
     const int64_t date_ms = metadata.Get()->headers_true_from_ms;
     return date_ms == 0 ? INT64_MAX : date_ms;

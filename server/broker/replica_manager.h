@@ -33,8 +33,7 @@ class ReplicaManager final : public LocalReplicas {
     /// What a partition starts with beyond what the configuration, its topic and its place say: the
     /// simulator makes windows small with it.
     PartitionOptions base;
-    const PeerLevels* peer_levels = nullptr;  // see ReplicaContext
-    storage::Cleaner* cleaner = nullptr;      // likewise
+    storage::Cleaner* cleaner = nullptr;  // likewise
     /// For each table of a coordinator, by the node's memory; nullopt: their defaults.
     std::optional<size_t> coordinator_bytes = {};
     size_t backlog_bytes = NodeLimits().backlog_bytes;  // see WriteBacklog

@@ -73,7 +73,6 @@ ReplicaContext ShardReplicas::context() {
           .batched_heartbeats = &batched_heartbeats_,
           .date = options_.date,
           .elections = &elections_,
-          .peer_levels = options_.peer_levels,
           .cleaner = options_.cleaner};
 }
 

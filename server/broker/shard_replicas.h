@@ -61,9 +61,8 @@ class ShardReplicas final : public ReplicaObserver {
   struct Options {
     std::shared_ptr<NodeBudgets> budgets = std::make_shared<NodeBudgets>();
     BatchedHeartbeats::Options batched_heartbeats;
-    const ClusterClock* date = nullptr;       // the node's; see ReplicaContext
-    const PeerLevels* peer_levels = nullptr;  // likewise
-    storage::Cleaner* cleaner = nullptr;      // likewise
+    const ClusterClock* date = nullptr;   // the node's; see ReplicaContext
+    storage::Cleaner* cleaner = nullptr;  // likewise
     /// Elections at a time, and handovers of a drain; nullopt: the default.
     std::optional<size_t> max_elections = {};
   };

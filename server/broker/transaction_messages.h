@@ -25,7 +25,7 @@ struct EndCall {
   static void Fields(auto& m, auto& v) { v(m.end), v(m.participants); }
 };
 
-/// Of "transaction.end_stamped", from kStampsFeatureLevel on.
+/// Of "transaction.end_stamped".
 struct StampedEndCall : EndCall {
   static void Fields(auto& m, auto& v) { EndCall::Fields(m, v), v(m.end.stamp); }
 };

@@ -1,6 +1,6 @@
 // BucketState: what the replicas of a partition agree on about the bucket: which chunks hold its
 // records, and from where on the disks hold them too. A part of PartitionState, and like that a
-// pure function of committed entries. From kBucketFeatureLevel on.
+// pure function of committed entries.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,7 @@ struct BucketCommand {
     kForget = 4,        // none: no chunk is needed any more
     kEndRestore = 5,    // offset, chunks, queues, is_local
     kRepeat = 6,        // chunks, delete_horizon: the leader's state, after commands were lost
-    /// chunks: the leader's state with a truncated index, which grows as after kBeginRewrite. From
-    /// kBucketRepairFeatureLevel on.
+    /// chunks: the leader's state with a truncated index, which grows as after kBeginRewrite.
     kRewriteFrom = 7,
   };
   Kind kind = Kind::kAddChunk;

@@ -49,7 +49,6 @@ struct CommitWatermark {
 };
 
 /// A command of a partition or of a coordinator: its log forgets the commits below the watermark.
-/// From kStampsFeatureLevel on.
 struct AdvanceWatermark {
   CommitWatermark watermark;
   int64_t date_ms = 0;

@@ -171,8 +171,8 @@ struct ClusterMetadata {
   uint64_t version = 0;  // index of the last controller entry applied
   /// What the nodes may use of what their programs know; never falls.
   uint32_t feature_level = kFirstFeatureLevel;
-  /// When the cluster reached kTrueHeadersFeatureLevel: 0 before that, 1 if it had no topic by
-  /// then.
+  /// Since when every leader corrects the max timestamp in the header of a batch: the date of the
+  /// first SetFeatureLevel that has one. 0 before that, 1 if the cluster had no topic by then.
   int64_t headers_true_from_ms = 0;
   std::vector<SeedDisk> seed_nodes;  // as they were: never changes
   std::map<NodeId, NodeInfo> nodes;

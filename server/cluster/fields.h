@@ -70,8 +70,6 @@ class Writer {
   void Trailing(const auto& values) {
     if (!values.empty()) (*this)(values);
   }
-  /// The end of a message to which an older program appends fields that no receiver needs.
-  void IgnoreRest() {}
 };
 
 /// The fields alone, without a version.
@@ -138,7 +136,6 @@ class Reader {
     (*this)(values);
     if (values.empty()) Fail();
   }
-  void IgnoreRest() { (void)in_.Take(in_.remaining()); }
 
  private:
   /// A count of elements: never more than there are bytes left, since each takes one at least.

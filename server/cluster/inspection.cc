@@ -71,9 +71,8 @@ const PartitionInfo* FindInspected(const ClusterMetadata& metadata, const TopicP
   return &topic->partitions[static_cast<size_t>(name.partition)];
 }
 
-bool IsUnknownToLeader(const TopicPartition& name, const Error& error) {
-  if (name.topic.starts_with(kTrashPrefix)) return error.code == ErrorCode::kUnknownTopic;
-  return error.code == ErrorCode::kFailedPrecondition;
+bool WasPurged(const TopicPartition& name, const Error& error) {
+  return name.topic.starts_with(kTrashPrefix) && error.code == ErrorCode::kUnknownTopic;
 }
 
 void InspectAll(Inspector inspect, std::vector<TopicPartition> names,

@@ -28,9 +28,8 @@ bool HasReached(const PartitionView& partition, const ReplicaView& replica, uint
 TopicPartition InspectedName(const TopicInfo& topic, int32_t partition);
 /// The partition of that name, valid as long as `metadata`; nullptr if there is none.
 const PartitionInfo* FindInspected(const ClusterMetadata& metadata, const TopicPartition& name);
-/// Whether `error` says that the leader runs an older program, which cannot answer about the trash
-/// or about the controller's log.
-bool IsUnknownToLeader(const TopicPartition& name, const Error& error);
+/// Whether `error` says that the partition was in the trash and has just been purged.
+bool WasPurged(const TopicPartition& name, const Error& error);
 
 inline constexpr size_t kInspectionsAtOnce = 64;
 using Inspector = std::function<void(TopicPartition, Callback<Result<PartitionView>>)>;

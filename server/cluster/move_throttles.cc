@@ -122,7 +122,6 @@ std::optional<int64_t> ParseThrottle(std::string_view text) {
 ClusterConfigChanges MarkMoves(const ClusterMetadata& metadata,
                                const std::map<TopicPartition, std::vector<NodeId>>& moves) {
   ClusterConfigChanges changes;
-  if (metadata.feature_level < kClusterConfigFeatureLevel) return changes;
   for (const auto& [key, value] : EntriesWith(metadata, kRatePrefix)) changes[key] = std::nullopt;
   for (const std::string_view throttle : kThrottles) {
     changes.erase(ThrottleKey(throttle, std::nullopt));

@@ -3,7 +3,7 @@
 // delays no repair and no replacement. A mark names a revision of its partition, and so ends with
 // any other change of the replicas.
 //
-// Both are entries of ClusterMetadata::cluster_configs, where older programs skip them. There are
+// Both are entries of ClusterMetadata::cluster_configs. There are
 // two rates for each node, and marks only for moves under way. Pure; any thread.
 #pragma once
 

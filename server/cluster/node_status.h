@@ -24,12 +24,12 @@ struct NodeCondition {
   uint64_t repaired = 0;       // repairs that have ended, since the node's process began
   std::string version;         // of its program
   uint32_t feature_level = 1;  // the newest that its program knows
-  int64_t date_ms = 0;         // its wall clock as it told this; 0: an older program does not say
+  int64_t date_ms = 0;         // its wall clock as it told this
   /// For how long its disk has not finished a write, once that is longer than raft.disk_stall_ms;
   /// else 0.
   int64_t disk_stalled_ms = 0;
-  std::string commit = {};  // of its program; empty: an older program does not say
-  bool has_bucket = false;  // programs below kBucketStatusFeatureLevel do not say
+  std::string commit = {};  // of its program
+  bool has_bucket = false;
   /// How often its link stalled in the last minute (server/node/peers/link_watch.h). nullopt: it
   /// does not know, or is no measure for other nodes.
   std::optional<uint32_t> link_stalls = {};

@@ -86,7 +86,7 @@ struct PartitionView {
   static void Fields(auto& m, auto& v) {
     v(m.where.topic), v(m.where.partition), v(m.group), v(m.desired_replicas), v(m.leader);
     v(m.leader_epoch), v(m.from_leader), v(m.replicas), v(m.log_start_offset);
-    v(m.high_watermark), v(m.reassigning), v.IgnoreRest();
+    v(m.high_watermark), v(m.reassigning);
   }
 };
 

@@ -1,5 +1,5 @@
 // PeerLevels: the newest feature level that each other node's program knows, as its last connection
-// said. Any thread.
+// said. The seed nodes choose the level of a new cluster by it. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +16,11 @@ class PeerLevels {
     const std::lock_guard lock(mutex_);
     levels_[node] = level;
   }
-  /// False also for a node that was never connected: no call reaches that one.
-  bool IsBelow(NodeId node, uint32_t level) const {
+  /// 0 for a node that was never connected.
+  uint32_t Get(NodeId node) const {
     const std::lock_guard lock(mutex_);
     const auto known = levels_.find(node);
-    return known != levels_.end() && known->second < level;
+    return known == levels_.end() ? 0 : known->second;
   }
 
  private:

@@ -69,21 +69,11 @@ Error LettersAreOwed() {
               std::string(kDeadLetterTopicKey) + " to give them up"};
 }
 
-Status CheckQueueName(const ClusterMetadata& metadata, const std::string& name) {
+Status CheckQueueName(const std::string& name) {
   if (name.empty() || name.size() > kMaxQueueNameBytes || !IsUtf8(name)) {
     return Invalid("the name of a queue has 1 to 1,024 bytes of UTF-8");
   }
-  if (metadata.feature_level >= kQueueFeatureLevel) return {};
-  // A cluster that never had a topic finalizes by itself, at once. A node that has restarted
-  // sees the same metadata until it has loaded the cluster's, so it cannot tell the two apart.
-  if (metadata.next_group == ClusterMetadata().next_group) {
-    return Error{ErrorCode::kUnavailable,
-                 "this node has not reached the controller yet, or the cluster still waits for "
-                 "some of its nodes; try again"};
-  }
-  return Error{ErrorCode::kUnsupportedVersion,
-               "the cluster has no queues (share groups) before its upgrade is finalized: run "
-               "`jangada cluster finalize-upgrade`"};
+  return {};
 }
 
 Result<QueueInfo> Configured(const ClusterMetadata& metadata, const QueueChange& change) {

@@ -78,8 +78,8 @@ bool IsQueue(const ClusterMetadata& metadata, const std::string& name);
 Error NoSuchQueue(const std::string& name);
 /// Why a queue cannot be reset or deleted yet.
 Error LettersAreOwed();
-/// kInvalidArgument; kUnsupportedVersion below the feature level of queues.
-Status CheckQueueName(const ClusterMetadata& metadata, const std::string& name);
+/// kInvalidArgument.
+Status CheckQueueName(const std::string& name);
 
 /// One change of one queue: a request to the controller, and its record.
 struct QueueChange {
@@ -99,7 +99,7 @@ struct QueueChange {
   std::map<std::string, std::optional<std::string>> configs = {};
   int64_t date_ms = 0;                   // with kBind, for a start that lies some time ago
   std::optional<int64_t> start_ms = {};  // with kBind, in the place of the queue's setting
-  Requester requester = {};              // with kConfigure, from kLetterWriterFeatureLevel on
+  Requester requester = {};              // with kConfigure
   static void Fields(auto& m, auto& v) {
     v(m.kind), v(m.name), v(m.owner), v(m.topics), v(m.configs), v(m.date_ms), v(m.start_ms);
     v.Trailing(m.requester);

@@ -6,7 +6,6 @@
 #include <limits>
 
 #include "base/utf8.h"
-#include "server/cluster/feature_level.h"
 
 namespace jangada::server {
 namespace {
@@ -287,32 +286,7 @@ Status SetOne(std::string_view name, std::string_view value, TopicConfig* config
                "unknown topic config '" + std::string(name) + "'; there are: " + KnownKeys()};
 }
 
-/// Whether programs before kKafka4SettingsFeatureLevel refuse it. REQUIRES: it is valid.
-bool CameWithKafka4(std::string_view name, std::string_view value) {
-  int64_t ignored = 0;
-  if (name == "max.message.bytes") return !SetNumber(value, 128, kMaxBatchBytes, &ignored);
-  if (name == "retention.bytes") return !SetNumber(value, -1, kInt64Max, &ignored);
-  return name.starts_with("remote.log.") || (name == "cleanup.policy" && value.empty());
-}
-
 }  // namespace
-
-Status CheckClusterKnowsConfigs(const std::map<std::string, std::string>& overrides,
-                                uint32_t feature_level) {
-  const auto is_new = [feature_level](const auto& one) {
-    if (one.first.starts_with("errors.deadletterqueue.")) return feature_level < kQueueFeatureLevel;
-    if (one.first == "remote.storage.enable" && IsFlag(Trimmed(one.second), "true")) {
-      return feature_level < kBucketFeatureLevel;
-    }
-    return feature_level < kKafka4SettingsFeatureLevel &&
-           CameWithKafka4(one.first, Trimmed(one.second));
-  };
-  const auto found = std::ranges::find_if(overrides, is_new);
-  if (found == overrides.end()) return {};
-  return Error{ErrorCode::kFailedPrecondition,
-               "older programs refuse this value of topic config " + found->first +
-                   "; upgrade all nodes and run `jangada cluster finalize-upgrade` first"};
-}
 
 Status CheckTopicName(std::string_view name) {
   const auto is_legal = [](char c) {

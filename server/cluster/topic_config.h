@@ -86,11 +86,6 @@ Status CheckSettingsAgree(const std::map<std::string, std::string>& stored,
 /// Whether one key may be set to that value; the same errors as ParseTopicConfig.
 Status ValidateTopicConfig(std::string_view key, std::string_view value);
 
-/// Whether every program of a cluster of that level reads these values, which are valid.
-/// kFailedPrecondition.
-Status CheckClusterKnowsConfigs(const std::map<std::string, std::string>& overrides,
-                                uint32_t feature_level);
-
 /// Whether a topic of so many replicas may ask for so many in sync: no more than a majority, by
 /// which records are acknowledged. kInvalidArgument.
 Status CheckMinInsyncReplicas(int32_t wanted, int32_t replication_factor);

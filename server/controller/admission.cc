@@ -9,7 +9,6 @@
 #include "server/controller/lost_disk.h"
 #include "server/controller/nodes.h"
 #include "server/controller/removal.h"
-#include "server/controller/upgrade.h"
 
 namespace jangada::server {
 namespace {
@@ -105,9 +104,6 @@ Status NodeAdmission::CheckReplacement(NodeId node) const {
     return NotNow("cluster.replace_lost_disks is off on " + Name(context_.self) +
                   ": if the data is lost, run `jangada node remove " +
                   std::to_string(node.value()) + "`");
-  }
-  if (metadata->feature_level < kLostDiskFeatureLevel) {
-    return NeedsFeatureLevel(kLostDiskFeatureLevel, metadata->feature_level);
   }
   if (now_us - started_us_ <= Liveness::kWindowUs || context_.liveness.IsLive(node, now_us)) {
     return NotNow("another process may still run as " + Name(node) + ", with the old disk");

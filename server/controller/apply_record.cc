@@ -301,9 +301,6 @@ Result<int64_t> Apply(const record::SetMirror& command, ClusterMetadata* metadat
 // ---- the trash ----
 
 Result<int64_t> Apply(const record::TrashTopic& command, ClusterMetadata* metadata) {
-  if (metadata->feature_level < kTrashFeatureLevel) {
-    return NeedsFeatureLevel(kTrashFeatureLevel, metadata->feature_level);
-  }
   TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
              FindTopic(*metadata, command.name, command.id));
   if (metadata->trash.contains(command.id)) return ChangedMeanwhile("the trash");
@@ -439,9 +436,6 @@ Result<int64_t> Apply(const record::AlterClusterConfigs& command, ClusterMetadat
 }
 
 Result<int64_t> SetSecurity(Result<security::SecurityState> state, ClusterMetadata* metadata) {
-  if (metadata->feature_level < kSecurityFeatureLevel) {
-    return NeedsFeatureLevel(kSecurityFeatureLevel, metadata->feature_level);
-  }
   if (!state.ok()) return state.error();
   metadata->security = std::make_shared<const security::SecurityState>(*std::move(state));
   return 0;
@@ -457,9 +451,6 @@ Result<int64_t> Apply(const record::AlterAcls& command, ClusterMetadata* metadat
 }
 
 Result<int64_t> Apply(const record::AlterQuotas& command, ClusterMetadata* metadata) {
-  if (metadata->feature_level < kQuotaFeatureLevel) {
-    return NeedsFeatureLevel(kQuotaFeatureLevel, metadata->feature_level);
-  }
   TRY_ASSIGN(quotas::QuotaSet next, quotas::OrEmpty(metadata->quotas).With(command.changes));
   metadata->quotas =
       next.rates.empty() ? nullptr : std::make_shared<const quotas::QuotaSet>(std::move(next));

@@ -12,7 +12,6 @@
 #include "server/controller/cluster_changes.h"
 #include "server/controller/default_replicas.h"
 #include "server/controller/records.h"
-#include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
 
 namespace jangada::server {
@@ -240,9 +239,6 @@ Result<BackupChange> PlanBackupChange(const ClusterMetadata& metadata,
 }
 
 Status ApplyBackupChange(const BackupChange& change, ClusterMetadata* metadata) {
-  if (metadata->feature_level < kBucketFeatureLevel) {
-    return NeedsFeatureLevel(kBucketFeatureLevel, metadata->feature_level);
-  }
   TRY_ASSIGN(const BackupState state, Changed(change, metadata));
   metadata->backup = std::make_shared<const BackupState>(state);
   return {};

@@ -10,7 +10,6 @@
 
 namespace jangada::server {
 
-/// An older program answers kUnsupportedVersion.
 inline constexpr const char* kReadBarrierMethod = "controller.read_barrier";
 
 /// Only the version travels; a refusal becomes the error of the call.

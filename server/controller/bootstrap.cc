@@ -33,6 +33,13 @@ BootstrapRefuse Denied(std::string sentence) {
   return {{ErrorCode::kPermissionDenied, std::move(sentence)}};
 }
 
+/// A seed node that is slower than the others takes over what they have decided.
+BootstrapStart StartLike(const ProbeAnswer& answer) {
+  const uint32_t level = answer.feature_level.empty() ? 0 : answer.feature_level.front();
+  return {answer.seed_disks, answer.cluster_id,
+          std::clamp(level, kFloorFeatureLevel, kNewestFeatureLevel)};
+}
+
 }  // namespace
 
 std::string EncodeBootstrap(const std::vector<SeedDisk>& seed_nodes) {
@@ -61,6 +68,7 @@ ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<SeedNode>& s
   answer.seed_nodes = seed_nodes;
   answer.seed_disks = self.seed_disks;
   answer.cluster_id = self.cluster_id;
+  if (self.feature_level > kFloorFeatureLevel) answer.feature_level = {self.feature_level};
   if (metadata == nullptr || metadata->cluster_id.IsZero()) return answer;
   answer.cluster_id = metadata->cluster_id;
   answer.seed_disks = metadata->seed_nodes;
@@ -125,7 +133,7 @@ BootstrapDecision Bootstrap::Decide(const std::map<NodeId, ProbeAnswer>& answers
   const auto knows_all = [](const auto& entry) { return entry.second.metadata_version > 0; };
   if (std::none_of(answers.begin(), answers.end(), knows_all)) {
     if (const ProbeAnswer* with_this_disk = BootstrappedWithThisDisk(answers)) {
-      return BootstrapStart{with_this_disk->seed_disks, with_this_disk->cluster_id};
+      return StartLike(*with_this_disk);
     }
   }
   return cluster_exists ? DecideToJoin(answers) : DecideToBootstrap(answers);
@@ -168,6 +176,7 @@ BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswe
         "--new-cluster` here"};
   }
   std::vector<SeedDisk> disks;
+  uint32_t level = kNewestFeatureLevel;
   for (const SeedNode& seed_node : seed_nodes_) {
     if (seed_node.node == self_.node) {
       disks.push_back({self_.node, seed_node.peer, self_.disk_id});
@@ -185,6 +194,7 @@ BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswe
           " has a different list in cluster.seed_nodes: make the lists equal and restart"};
     }
     disks.push_back({seed_node.node, seed_node.peer, it->second.disk_id});
+    level = std::min(level, it->second.program_level);
   }
   // Who already bootstraps has fixed the disks that vote in group 0. An empty disk that came later
   // under a seed node's id must not vote a second time in its name.
@@ -195,7 +205,7 @@ BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswe
         " began to bootstrap the cluster with other disks than those that answer now: start the "
         "nodes with those disks, or, if no cluster came of it, empty data_dir on all of them"};
   }
-  return BootstrapStart{std::move(disks), Uuid()};
+  return BootstrapStart{std::move(disks), Uuid(), level};
 }
 
 BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& answers) const {
@@ -221,7 +231,7 @@ BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& a
       // would say so.
       const SeedDisk* seed_node = Find(best->seed_disks, self_.node);
       if (seed_node != nullptr && seed_node->disk_id == self_.disk_id) {
-        return BootstrapStart{best->seed_disks, best->cluster_id};
+        return StartLike(*best);
       }
       return BootstrapJoin{best->cluster_id};
     }
@@ -262,12 +272,12 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
   if (peer.node == self.node) {
     return denied("two processes claim to be " + Name(self.node) + ": give each its own node.id");
   }
-  if (metadata != nullptr && peer.feature_level < metadata->feature_level) {
+  const uint32_t level = std::max(self.feature_level, metadata ? metadata->feature_level : 0);
+  if (peer.feature_level < level) {
     return denied(Name(peer.node) + " runs a program that knows feature levels up to " +
-                  std::to_string(peer.feature_level) + ", and this cluster uses level " +
-                  std::to_string(metadata->feature_level) +
-                  " since its upgrade was finalized: start " + Name(peer.node) +
-                  " with the program that the other nodes run");
+                  std::to_string(peer.feature_level) + ", and " + Name(self.node) +
+                  " needs level " + std::to_string(level) + ": start " + Name(peer.node) +
+                  " with the program that " + Name(self.node) + " runs");
   }
   if (peer.cluster_id.IsZero()) return {};
   if (!self.cluster_id.IsZero() && self.cluster_id != peer.cluster_id) {

@@ -21,6 +21,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/cluster/peer_levels.h"
 #include "server/replication/transport.h"
 
 namespace jangada::server {
@@ -32,6 +33,8 @@ struct NodeIdentity {
   std::vector<SeedDisk>
       seed_disks;  // it bootstraps or bootstrapped with these; group 0's first voters
   Uuid cluster_id;
+  /// Every member's program knows this level, whatever this node's metadata says so far.
+  uint32_t feature_level = kFloorFeatureLevel;
   bool IsEmpty() const { return seed_disks.empty() && cluster_id.IsZero(); }
 };
 
@@ -43,7 +46,7 @@ Result<std::vector<SeedDisk>> DecodeBootstrap(std::string_view bytes);
 class IdentityStore {
  public:
   virtual ~IdentityStore() = default;
-  virtual Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) = 0;
+  virtual Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes, uint32_t feature_level) = 0;
   virtual Status SaveCluster(const Uuid& cluster_id) = 0;
 };
 
@@ -72,10 +75,15 @@ struct ProbeAnswer {
   Uuid cluster_id;  // not zero: the cluster that it belongs to
   uint64_t metadata_version = 0;  // 0: it can't tell yet how the asker stands
   Standing standing = Standing::kUnknown;
+  /// Holds NodeIdentity::feature_level where that is above the floor. Programs of the floor cannot
+  /// decode the field, but then they cannot connect either.
+  std::vector<uint32_t> feature_level = {};
+  /// The newest level that the answerer's program knows. Not sent: its connection tells.
+  uint32_t program_level = kFloorFeatureLevel;
   static void Fields(auto& m, auto& v) {
     v(m.node), v(m.disk_id), v(m.seed_nodes), v(m.seed_disks), v(m.cluster_id),
         v(m.metadata_version);
-    v(m.standing);
+    v(m.standing), v.Trailing(m.feature_level);
   }
 };
 
@@ -112,6 +120,7 @@ struct BootstrapWait {
 struct BootstrapStart {
   std::vector<SeedDisk> seed_nodes;
   Uuid cluster_id;
+  uint32_t feature_level = kFloorFeatureLevel;  // the newest that every seed node knows
 };
 /// Register this disk with the cluster, then start group 0 without members and wait to be made a
 /// learner.
@@ -181,6 +190,9 @@ class BootstrapDriver {
                   std::function<void(const SeedNode&)> on_member = nullptr,
                   AdmissionPolicy policy = {});
   ~BootstrapDriver();
+
+  /// Before Start. `levels` outlives the driver. Without them a cluster begins at the floor.
+  void SetPeerLevels(const PeerLevels& levels);
 
   /// `done` once, perhaps inside the call, with the identity as it is stored now. `seed_disks` not
   /// empty: group 0 starts with those voters. Empty: this disk is registered with the cluster, and

@@ -41,6 +41,7 @@ struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Imp
   Bootstrap seed_disks;
   std::set<NodeId> peers;  // whom to ask
   const std::function<void(const SeedNode&)> on_member;
+  const PeerLevels* levels = nullptr;
   int64_t listens_until_us = 0;
   Callback<Result<NodeIdentity>> done;
   uint64_t round = 0;
@@ -101,6 +102,8 @@ void BootstrapDriver::Impl::OnReply(uint64_t of_round, NodeId from, const Result
     Result<ProbeAnswer> answer = DecodeProbeAnswer(reply->view());
     if (answer.ok()) {
       LearnMembers(*answer);
+      if (levels != nullptr)
+        answer->program_level = std::max(levels->Get(from), kFloorFeatureLevel);
       answers[from] = *std::move(answer);
     } else {
       log::Warn("bootstrap answer refused from={} error=\"{}\"", from.value(),
@@ -174,10 +177,12 @@ void BootstrapDriver::Impl::OnAdmissionReply(const Result<Bytes>& reply) {
 
 /// Stored before anything is sent in group 0's name: from here on this node is no empty one.
 void BootstrapDriver::Impl::FinishFound(BootstrapStart found) {
-  if (const Status saved = store.SaveBootstrap(found.seed_nodes); !saved.ok()) {
+  if (const Status saved = store.SaveBootstrap(found.seed_nodes, found.feature_level);
+      !saved.ok()) {
     return Finish(saved.error());
   }
   identity.seed_disks = std::move(found.seed_nodes);
+  identity.feature_level = found.feature_level;
   log::Info("bootstrapping a cluster node={} seed_nodes={}", identity.node.value(),
             identity.seed_disks.size());
   if (found.cluster_id.IsZero()) return Finish(identity);
@@ -235,6 +240,8 @@ BootstrapDriver::~BootstrapDriver() {
   if (impl_->router) impl_->router->Stop();
   impl_->executor.Cancel(impl_->timer);
 }
+
+void BootstrapDriver::SetPeerLevels(const PeerLevels& levels) { impl_->levels = &levels; }
 
 void BootstrapDriver::Start(int64_t listen_us, Callback<Result<NodeIdentity>> done) {
   impl_->done = std::move(done);

@@ -8,7 +8,6 @@
 #include "server/controller/barrier_call.h"
 #include "server/controller/controller_impl.h"
 #include "server/controller/producer_ids.h"
-#include "server/controller/upgrade.h"
 
 namespace jangada::server {
 namespace {
@@ -101,22 +100,11 @@ void Controller::Impl::CreateWithDefaultReplicas(server::CreateTopic create,
                         "this node is starting and does not know yet how many nodes the cluster "
                         "has: nothing was changed, try again"});
     }
-    if (metadata->feature_level < kDefaultReplicasFeatureLevel) {
-      create.replication_factor = DefaultReplicasOf(*metadata);
-    }
     create.timeout_us = std::max<int64_t>(1, deadline_us - Now());
     Create(std::move(create), std::move(done));
   };
   if (stopped) return wait.done(current);
   WaitFor(std::move(wait));
-}
-
-/// An older program could not even decode the request.
-Status Controller::Impl::CheckLeaderKnows(const request::Request& asked) {
-  const uint32_t level = request::LevelOf(asked);
-  const auto nodes = KnownNodes(context.liveness, options.self.id, Now());
-  if (group == nullptr || !IsOlderThan(level, group->status().leader, nodes)) return {};
-  return NeedsFeatureLevel(level, metadata->feature_level);
 }
 
 void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>> done) {
@@ -140,7 +128,6 @@ void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>>
   } else if (create.kind == TopicKind::kTransactions) {
     request = request::CreateTransactionsTopic{{}, id, create.partitions};
   }
-  if (const Status known = CheckLeaderKnows(request); !known.ok()) return done(known.error());
   SubmitAndShow(std::move(request), create.timeout_us, std::move(shows),
                 "the topic was created, but not all of its partitions have a leader yet: "
                 "see `jangada topic describe`",
@@ -156,9 +143,6 @@ void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>>
 void Controller::Impl::ReadBarrier(int64_t timeout_us, Callback<bool> done) {
   client->ReadBarrier(timeout_us, [this, deadline_us = Now() + timeout_us,
                                    done = std::move(done)](const Answer& answer) mutable {
-    if (answer.error == ErrorCode::kUnsupportedVersion) {
-      return ReadBarrierByDryRun(std::max<int64_t>(1, deadline_us - Now()), std::move(done));
-    }
     if (answer.error) return done(false);
     Waiting wait;
     wait.version = answer.version;
@@ -166,19 +150,6 @@ void Controller::Impl::ReadBarrier(int64_t timeout_us, Callback<bool> done) {
     wait.done = std::move(done);
     WaitFor(std::move(wait));
   });
-}
-
-/// For a leader whose program has no read barrier. It also confirms its leadership before it
-/// answers the dry run of a creation. The cluster's id serves as a name that no topic has.
-void Controller::Impl::ReadBarrierByDryRun(int64_t timeout_us, Callback<bool> done) {
-  server::CreateTopic dry_run;
-  dry_run.name = "__barrier-" + metadata->cluster_id.ToString();
-  dry_run.partitions = 1;
-  dry_run.replication_factor = 1;
-  dry_run.validate_only = true;
-  dry_run.timeout_us = timeout_us;
-  Create(std::move(dry_run),
-         [done = std::move(done)](const Result<Uuid>& result) mutable { done(result.ok()); });
 }
 
 // ---- producers ----
@@ -253,7 +224,6 @@ void Controller::Stop() { impl_->Stop(); }
 
 void Controller::Submit(request::Request asked, Callback<Status> done) {
   impl_->Post([asked = std::move(asked), done = std::move(done)](Impl& self) mutable {
-    if (const Status known = self.CheckLeaderKnows(asked); !known.ok()) return done(known);
     self.SubmitAndShow(std::move(asked), self.options.default_timeout_us, nullptr, nullptr,
                        std::move(done));
   });
@@ -367,10 +337,6 @@ void Controller::RemoveNode(NodeId node, Callback<Status> done) {
 
 void Controller::FinalizeUpgrade(Callback<Result<uint32_t>> done) {
   impl_->Post([done = std::move(done)](Impl& self) mutable {
-    const auto nodes = KnownNodes(self.context.liveness, self.options.self.id, self.Now());
-    if (IsOlderThan(request::FinalizeUpgrade::kLevel, self.group->status().leader, nodes)) {
-      return done(CannotFinalize(ExamineUpgrade(*self.metadata, nodes)));
-    }
     self.SubmitAndShow(request::FinalizeUpgrade(), self.options.default_timeout_us, nullptr,
                        "the upgrade is finalized, but this node has not heard of it yet",
                        [&self, done = std::move(done)](Status status) mutable {

@@ -85,6 +85,7 @@ class Controller final : public MachineListener, public ReconcilerFront {
     std::vector<SeedDisk>
         seed_disks;   // from the data folder: what the first leader makes the cluster of
     Uuid cluster_id;  // likewise; zero before the cluster is bootstrapped
+    uint32_t feature_level = kFloorFeatureLevel;  // likewise: every member knows this level
     std::vector<NodeId> first_peers;  // whom to ask while there is no metadata: cluster.seed_nodes
     uint64_t seed = 0;
     int64_t maintenance_us = 500'000;

@@ -185,9 +185,6 @@ std::optional<NodeId> ControllerClient::WhomToAsk() {
 }
 
 void ControllerClient::OnReply(const PendingPtr& asked, NodeId from, const Result<Bytes>& reply) {
-  if (!asked->request && !reply.ok() && reply.error().code == ErrorCode::kUnsupportedVersion) {
-    return Finish(asked, request::Refusal(reply.error()));
-  }
   if (!reply.ok()) {
     if (reply.error().code == ErrorCode::kPermissionDenied) {
       asked->shut_out_by.insert_or_assign(from, reply.error());

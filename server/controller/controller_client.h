@@ -41,8 +41,7 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   /// let this one connect, whatever became of the attempts at the rest. Other requests end before
   /// their deadline if this node is cut off.
   void Submit(request::Request request, int64_t timeout_us, Callback<request::Answer> done);
-  /// As Submit, for ControllerLeader::ReadBarrier. kUnsupportedVersion: the node that was asked
-  /// runs an older program.
+  /// As Submit, for ControllerLeader::ReadBarrier.
   void ReadBarrier(int64_t timeout_us, Callback<request::Answer> done);
   void Stop();
 

@@ -74,19 +74,15 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   bool HasLeaders(const TopicInfo& topic) const;
   bool ShowsTopic(const std::string& name, const Uuid& id) const;
   void CreateWithDefaultReplicas(server::CreateTopic create, Callback<Result<Uuid>> done);
-  Status CheckLeaderKnows(const request::Request& asked);
   void Create(server::CreateTopic create, Callback<Result<Uuid>> done);
 
   void ReadBarrier(int64_t timeout_us, Callback<bool> done);
-  void ReadBarrierByDryRun(int64_t timeout_us, Callback<bool> done);
 
   void InitProducer(Callback<Result<ProducerIdentity>> done);
   void OnBlock(const request::Answer& answer);
 
   // controller_registration.cc
-  auto Registration() const {
-    return request::RegisterNode::For(metadata->feature_level, options.self);
-  }
+  request::RegisterNode Registration() const { return {{}, options.self}; }
   void Register();
   void RegisterIfOutdated();
   void NoteVersion();

@@ -18,16 +18,12 @@
 namespace jangada::server {
 namespace {
 
-/// A new cluster waits for so long for its last seed node, which answered a moment ago. With a
-/// topic that came first it would look like an upgrade, and stay at the first feature level.
+/// A new cluster waits for so long for its last seed node, which answered a moment ago, so that
+/// the first topics are spread over all nodes.
 constexpr int64_t kFoundingPatienceUs = 10'000'000;
 
 /// False for what nodes ask while they start, and for what no node's absence changes.
 bool DependsOnWhoIsUp(const request::Request& request) {
-  if (const auto* create = std::get_if<request::CreateTopic>(&request)) {
-    // Older programs send a dry run with one replica as their read barrier.
-    return !create->validate_only || create->replication_factor != 1;
-  }
   return !std::holds_alternative<request::RegisterNode>(request) &&
          !std::holds_alternative<request::SettleReplicas>(request) &&
          !std::holds_alternative<request::AllotProducerIds>(request) &&
@@ -97,6 +93,12 @@ std::optional<request::Answer> ControllerLeader::RefusalUnlessServing() const {
     if (answer.leader == options_.self.id) answer.leader.reset();  // about to lead, not ready
     return answer;
   }
+  if (MustRaiseLevel()) {
+    return request::Refusal(
+        {ErrorCode::kUnavailable, metadata().cluster_id.IsZero()
+                                      ? "the cluster is still being bootstrapped"
+                                      : "the cluster is raising its feature level"});
+  }
   if (PredatesRestore(metadata(), options_.cluster_id)) {
     return request::Refusal({ErrorCode::kUnavailable, "the cluster is being restored"});
   }
@@ -126,8 +128,6 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
     const Status knows = CheckKnowsWhoIsUp();
     if (!knows.ok()) return done(request::Refusal(knows.error()));
   }
-  // The first topic may be asked for before the next round of maintenance.
-  if (NeverHeldATopic(metadata())) FinalizeIfDue();
   Result<record::Body> body =
       std::visit([this](const auto& asked) { return Plan(asked); }, request);
   const auto* create = std::get_if<request::CreateTopic>(&request);
@@ -204,49 +204,35 @@ Result<record::Body> ControllerLeader::Plan(const request::RemoveNode& request) 
   return record::Body(record::RemoveNode{request.node, std::move(purge)});
 }
 
-Status ControllerLeader::CheckNotFinalizing(uint32_t needed_level) const {
-  if (metadata().feature_level < needed_level && state_->upgrade_under_way) {
-    return Error{ErrorCode::kUnavailable, "an upgrade is just being finalized; retry"};
-  }
-  return {};
-}
-
 Result<record::Body> ControllerLeader::Plan(const request::AlterClusterConfigs& request) const {
-  TRY(CheckNotFinalizing(kClusterConfigFeatureLevel));
   return record::Body(record::AlterClusterConfigs{request.changes});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterUser& request) const {
-  TRY(CheckNotFinalizing(kSecurityFeatureLevel));
   return record::Body(record::AlterUser{
       OrEmpty(metadata().security).EndingOldPassword(request.change), request.token_key});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterAcls& request) const {
-  TRY(CheckNotFinalizing(kSecurityFeatureLevel));
   record::AlterAcls body{request.add, request.remove};
   for (security::Acl& acl : body.add) {
     acl.set_as_range = security::AddressRange::Parse(acl.host).has_value();
-    if (acl.set_as_range) TRY(CheckNotFinalizing(kAclRangeFeatureLevel));
   }
   return record::Body(std::move(body));
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterQuotas& request) const {
-  TRY(CheckNotFinalizing(kQuotaFeatureLevel));
   return record::Body(record::AlterQuotas{request.changes});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterQueue& request) const {
-  TRY(CheckNotFinalizing(kQueueFeatureLevel));
-  TRY(CheckQueueName(metadata(), request.change.name));
+  TRY(CheckQueueName(request.change.name));
   TRY(Configured(metadata(), request.change));
   TRY(CheckQueueLimits(metadata(), request.change));
   return record::Body(record::AlterQueue{request.change});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::ChangeBackup& request) const {
-  TRY(CheckNotFinalizing(kBucketFeatureLevel));
   TRY_ASSIGN(BackupChange change, PlanBackupChange(metadata(), FitCandidates(), request.change,
                                                    context_.host.ShardCount()));
   return record::Body(record::ChangeBackup{std::move(change)});
@@ -258,10 +244,7 @@ Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request
   if (known != nullptr) {  // what the node cannot know
     body.node.removing = known->removing;
     body.node.first_group = known->first_group;
-    body.node.replacing =
-        known->disk_id.IsZero()
-            ? metadata().feature_level >= kStandInFeatureLevel && HasStandIns(metadata())
-            : known->replacing;
+    body.node.replacing = known->disk_id.IsZero() ? HasStandIns(metadata()) : known->replacing;
   }
   return record::Body(std::move(body));
 }
@@ -281,8 +264,7 @@ Result<record::Body> ControllerLeader::Plan(const request::FinalizeUpgrade&) con
 /// the controller is destroyed.
 void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done) {
   const uint64_t id = random_.Next();
-  auto* raise = std::get_if<record::SetFeatureLevel>(&body);
-  if (raise != nullptr && raise->level >= kTrueHeadersFeatureLevel) {
+  if (auto* raise = std::get_if<record::SetFeatureLevel>(&body)) {
     raise->date_ms = context_.executor.WallNowMs();
   }
   Result<Bytes> command = record::EncodeFor(metadata().feature_level, {id, std::move(body)});
@@ -339,7 +321,7 @@ bool ControllerLeader::IsUpgradeDue(const UpgradeView& upgrade) const {
 }
 
 void ControllerLeader::FinalizeIfDue() {
-  if (state_->upgrade_under_way || metadata().cluster_id.IsZero()) return;
+  if (state_->upgrade_under_way || MustRaiseLevel()) return;
   const UpgradeView upgrade = ExamineUpgrade(
       metadata(), KnownNodes(context_.liveness, options_.self.id, context_.executor.NowUs()));
   if (!IsUpgradeDue(upgrade)) return;
@@ -373,7 +355,10 @@ std::optional<record::Body> ControllerLeader::NextTask() {
               options_.seed_disks.size());
     return record::FoundCluster{cluster_id, options_.seed_disks};
   }
-  if (std::optional<record::Body> step = PlanRestore(metadata(), options_.cluster_id)) return step;
+  if (MustRaiseLevel()) return record::SetFeatureLevel{options_.feature_level};
+  if (PredatesRestore(metadata(), options_.cluster_id)) {
+    return record::RestoreCluster{options_.cluster_id};
+  }
   if (std::optional<record::Body> purge = NextPurge()) return purge;
   if (!CheckKnowsWhoIsUp().ok()) return std::nullopt;
   const std::vector<Candidate> candidates = FitCandidates();

@@ -52,7 +52,6 @@ class ControllerLeader {
 
   // topic_requests.cc
   Status CheckRoomFor(size_t partitions) const;
-  Status SetDefaultFactor(record::CreateTopic* topic) const;
   Result<record::Body> Plan(const request::CreateTopic& request) const;
   Result<record::Body> Plan(const request::CreateGroupsTopic& request) const;
   Result<record::Body> Plan(const request::CreateTransactionsTopic& request) const;
@@ -76,7 +75,6 @@ class ControllerLeader {
   // controller_leader.cc
   std::optional<request::Answer> RefusalUnlessServing() const;
   Status CheckKnowsWhoIsUp() const;
-  Status CheckNotFinalizing(uint32_t needed_level) const;
   Result<record::Body> Plan(const request::AllotProducerIds& request) const;
   Result<record::Body> Plan(const request::AddNode& request) const;
   Result<record::Body> Plan(const request::RemoveNode& request) const;
@@ -93,6 +91,9 @@ class ControllerLeader {
   using Answered = Callback<request::Answer>;
   void Handle(const request::Request& request, bool confirmed, Answered done);
   void Propose(record::Body body, Callback<Result<int64_t>> done);
+  /// The cluster is new, or its data is from an older release. The level is raised before anything
+  /// else and without waiting for any node, since nodes refuse peers that do not know it.
+  bool MustRaiseLevel() const { return metadata().feature_level < options_.feature_level; }
   bool IsUpgradeDue(const UpgradeView& upgrade) const;
   void FinalizeIfDue();
   std::optional<record::Body> NextPurge();

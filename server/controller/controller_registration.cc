@@ -7,7 +7,6 @@
 
 #include "base/log.h"
 #include "server/controller/controller_impl.h"
-#include "server/controller/lost_disk.h"
 #include "server/controller/placement.h"
 
 namespace jangada::server {
@@ -30,8 +29,8 @@ auto WhereIs(const NodeInfo& node) {
   return std::tie(node.rack, node.peer, node.grpc, node.kafka, node.http, node.kafka_listeners);
 }
 
-/// Peers refuse with one code for many reasons, such as a folder of another cluster. Older programs
-/// and the controller's own answers name no reason, so there only the sentence tells.
+/// Peers refuse with one code for many reasons, such as a folder of another cluster. The
+/// controller's own answers name no reason, so there only the sentence tells.
 ErrorReason ReasonOf(const Answer& refusal) {
   if (refusal.reason != ErrorReason::kUnspecified) return refusal.reason;
   const auto says = [&](const char* words) {
@@ -40,14 +39,6 @@ ErrorReason ReasonOf(const Answer& refusal) {
   if (says(" is not a member of this cluster")) return ErrorReason::kNotAMember;
   const bool is_replaced = says(" with another disk: ") || says(" was replaced by an empty one");
   return is_replaced ? ErrorReason::kReplaced : ErrorReason::kUnspecified;
-}
-
-/// The sentence with which a node ends. That of an older program would advise removing the
-/// successor of a replaced node.
-Error EndOf(NodeId self, const Answer& refusal) {
-  const bool advises_removal = refusal.message.find("node remove") != std::string::npos;
-  if (ReasonOf(refusal) == ErrorReason::kReplaced && advises_removal) return WasReplaced(self);
-  return {ErrorCode::kPermissionDenied, refusal.message};
 }
 
 }  // namespace
@@ -65,7 +56,7 @@ void Controller::Impl::Register() {
       return;
     }
     if (*answer.error == ErrorCode::kPermissionDenied) {
-      return context.host.OnRefused(EndOf(options.self.id, answer));
+      return context.host.OnRefused({ErrorCode::kPermissionDenied, answer.message});
     }
     if (*answer.error == ErrorCode::kShuttingDown) return;
     log::Info("still registering node={} reason=\"{}\"", options.self.id.value(), answer.message);
@@ -76,14 +67,14 @@ void Controller::Impl::Register() {
 }
 
 /// A node that was removed, and added again before it noticed and ended, is waited for: nothing is
-/// placed on it until it registers. Named Kafka listeners are registered once the level allows it.
-/// And a copy of this node's folder may have registered its own addresses before it was refused.
+/// placed on it until it registers. And a copy of this node's folder may have registered its own
+/// addresses before it was refused.
 void Controller::Impl::RegisterIfOutdated() {
   if (!registered || metadata->version < current_from) return;
   const NodeInfo* known = metadata->FindNode(options.self.id);
   if (known == nullptr) return;
-  const NodeInfo own = Registration().node;
-  if (!known->disk_id.IsZero() && (WhereIs(*known) == WhereIs(own) || known->removing)) return;
+  if (!known->disk_id.IsZero() && (WhereIs(*known) == WhereIs(options.self) || known->removing))
+    return;
   registered = false;
   const int64_t delay_us = std::max<int64_t>(0, register_again_from_us - Now());
   register_again_from_us = Now() + delay_us + kCorrectEveryUs;
@@ -142,7 +133,8 @@ void Controller::Impl::EndIfForgotten() {
 
 /// Only the node's own metadata proves that its data is not needed: who refused it may lag.
 void Controller::Impl::EndForgotten(const Answer& refusal) {
-  if (!HoldsNothing()) return context.host.OnRefused(EndOf(options.self.id, refusal));
+  if (!HoldsNothing())
+    return context.host.OnRefused({ErrorCode::kPermissionDenied, refusal.message});
   const std::string name = "node " + std::to_string(options.self.id.value());
   context.host.OnRefused(
       {ErrorCode::kPermissionDenied, name + " was removed from the cluster and holds nothing any "

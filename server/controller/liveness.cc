@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "server/cluster/feature_level.h"
-
 namespace jangada::server {
 
 void Liveness::OnStatus(const NodeStatus& status, int64_t now_us) {
@@ -66,9 +64,7 @@ bool Liveness::HasBadLink(NodeId node) const {
 
 std::optional<bool> Liveness::HasBucket(NodeId node) const {
   const auto it = signs_.find(node);
-  if (it == signs_.end() || it->second.condition.feature_level < kBucketStatusFeatureLevel) {
-    return std::nullopt;
-  }
+  if (it == signs_.end()) return std::nullopt;
   return it->second.condition.has_bucket;
 }
 

@@ -41,8 +41,7 @@ class Liveness {
   bool MayLead(NodeId node, int64_t now_us) const;
   /// It has said so. It should then lead only what no other node can.
   bool HasBadLink(NodeId node) const;
-  /// Whether it has said that it has a bucket. nullopt: it is not heard, or its program does not
-  /// say.
+  /// Whether it has said that it has a bucket. nullopt: it is not heard.
   std::optional<bool> HasBucket(NodeId node) const;
   /// How long it has been live without a gap; 0 if it is not live.
   int64_t LiveForUs(NodeId node, int64_t now_us) const;

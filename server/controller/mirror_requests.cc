@@ -9,7 +9,6 @@
 namespace jangada::server {
 
 Result<record::Body> ControllerLeader::Plan(const request::ChangeMirror& request) const {
-  TRY(CheckNotFinalizing(kMirrorFeatureLevel));
   const MirrorChange& change = request.change;
   if (change.kind == MirrorChange::Kind::kFollow) return PlanFollow(change);
   const auto topic = metadata().FindTopic(change.topic);

@@ -1,7 +1,6 @@
 // Newcomers: the nodes that have joined, until they have what PlanReplacement gives them. That
 // happens once, so it never undoes an operator's later moves. NodeInfo::replacing tells the next
-// leader of the controller, and whoever waits for the node; below kStandInFeatureLevel only the
-// leader under which it joined knows of it. Group 0's shard.
+// leader of the controller, and whoever waits for the node. Group 0's shard.
 #pragma once
 
 #include <optional>

@@ -189,8 +189,8 @@ class Load {
 /// A partition with fewer would have no majority if a new node failed.
 constexpr size_t kLeastReplicasToReplace = 3;
 
-/// The replicas that took the place of a removed node. Where that was not recorded (below
-/// kStandInFeatureLevel), those that are older than the partition, yet not among its first voters.
+/// The replicas that took the place of a removed node. Where an older release did not record
+/// that, those that are older than the partition, yet not among its first voters.
 std::vector<NodeId> StandIns(const ClusterMetadata& metadata, const PartitionInfo& partition) {
   if (partition.replicas.size() < kLeastReplicasToReplace) return {};
   if (!partition.stand_ins.empty()) return partition.stand_ins;
@@ -372,9 +372,7 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
       if (partition.replicas.front() == node) load.PutLeaderFirst(&replicas);
       load.Add(replicas);
       changes.push_back(ChangeTo(partition, std::move(replicas)));
-      if (instead && metadata.feature_level >= kStandInFeatureLevel) {
-        changes.back().stand_in = *instead;
-      }
+      if (instead) changes.back().stand_in = *instead;
     }
   }
   return changes;

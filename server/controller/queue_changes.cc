@@ -104,7 +104,7 @@ Status CheckQueuesMayGrow(const ClusterMetadata& metadata, const TopicInfo& topi
 
 Status ApplyQueueChange(const QueueChange& change, ClusterMetadata* metadata) {
   using Kind = QueueChange::Kind;
-  TRY(CheckQueueName(*metadata, change.name));
+  TRY(CheckQueueName(change.name));
   if (change.kind > Kind::kConfigure && FindQueue(*metadata, change.name) == nullptr) {
     return NoSuchQueue(change.name);
   }

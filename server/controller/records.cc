@@ -397,8 +397,10 @@ Result<Bytes> EncodeFor(uint32_t feature_level, const Command& command) {
   out.set_request(command.request);
   std::visit([&out](const auto& body) { Write(body, &out); }, command.body);
   const auto* raise = std::get_if<SetFeatureLevel>(&command.body);
-  const uint32_t level = std::max(LevelOf(out), raise == nullptr ? 0 : raise->level);
-  if (level > feature_level && raise == nullptr) return NeedsFeatureLevel(level, feature_level);
+  const uint32_t level =
+      std::max({kFloorFeatureLevel, LevelOf(out), raise == nullptr ? 0 : raise->level});
+  const bool may_exceed = raise != nullptr || std::holds_alternative<FoundCluster>(command.body);
+  if (level > feature_level && !may_exceed) return NeedsFeatureLevel(level, feature_level);
   out.set_version(level);
   return Serialize(out);
 }

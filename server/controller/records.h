@@ -145,7 +145,7 @@ struct AllotProducerIds {
 /// the cluster's level, which never falls.
 struct SetFeatureLevel {
   uint32_t level = kFirstFeatureLevel;
-  int64_t date_ms = 0;  // from kTrueHeadersFeatureLevel on
+  int64_t date_ms = 0;  // see ClusterMetadata::headers_true_from_ms
   friend bool operator==(const SetFeatureLevel&, const SetFeatureLevel&) = default;
 };
 
@@ -235,7 +235,8 @@ struct Command {
 };
 
 /// For the log of a cluster of `feature_level`. kFailedPrecondition: an older program that may yet
-/// come back could not read it. Only SetFeatureLevel goes beyond the level.
+/// come back could not read it. Only the records that found a cluster or raise its level go
+/// beyond that level. No record has a version below the floor.
 Result<Bytes> EncodeFor(uint32_t feature_level, const Command& command);
 /// The same, whatever the cluster's level.
 Bytes EncodeCommand(const Command& command);

@@ -17,7 +17,7 @@ namespace jangada::server::record {
 /// Equal messages give equal bytes: maps are written in the order of their keys.
 Bytes Serialize(const google::protobuf::Message& message);
 
-/// The lowest feature level whose programs know all that is set in `message`.
+/// The highest level in kNewFields of what is set in `message`; else kFirstFeatureLevel.
 uint32_t LevelOf(const google::protobuf::Message& message);
 
 /// Whether this program knows `version` and every field of `message`, which `what` names.

@@ -50,14 +50,6 @@ Bytes EncodeAnswer(const Answer& answer) { return fields::Encode(answer); }
 
 Result<Answer> DecodeAnswer(std::string_view bytes) { return fields::Decode<Answer>(bytes); }
 
-uint32_t LevelOf(const Request& request) {
-  const auto level = []<class Body>(const Body&) {
-    if constexpr (requires { Body::kLevel; }) return Body::kLevel;
-    return kFirstFeatureLevel;
-  };
-  return std::visit(level, request);
-}
-
 bool IsRepeatable(const Request& request) {
   return std::visit([](const auto& body) { return body.kRepeatable; }, request);
 }

@@ -34,7 +34,7 @@ struct CreateTopic : Repeatable<true> {  // by its id
   std::string name;
   Uuid id;
   int32_t partitions = 0;
-  int32_t replication_factor = 0;  // kDefaultReplicas: from kDefaultReplicasFeatureLevel on
+  int32_t replication_factor = 0;               // or kDefaultReplicas
   std::vector<std::vector<NodeId>> assignment;  // not empty: in place of the two numbers
   std::map<std::string, std::string> configs;
   bool validate_only = false;
@@ -44,7 +44,7 @@ struct CreateTopic : Repeatable<true> {  // by its id
   }
 };
 
-/// Into the trash, where the cluster has one.
+/// Into the trash, unless that is turned off.
 struct DeleteTopic : Repeatable<false> {
   std::string name;
   static void Fields(auto& m, auto& v) { v(m.name); }
@@ -91,11 +91,6 @@ struct RegisterNode : Repeatable<true> {
     v(m.node.id), v(m.node.disk_id), v(m.node.rack), v(m.node.peer), v(m.node.grpc);
     v(m.node.kafka), v(m.node.http), v.Trailing(m.node.kafka_listeners);
   }
-  /// As much of `node` as a cluster of that level can record.
-  static RegisterNode For(uint32_t feature_level, NodeInfo node) {
-    if (feature_level < kSecurityFeatureLevel) node.kafka_listeners.clear();
-    return {{}, std::move(node)};
-  }
 };
 
 struct SettleReplicas : Repeatable<true> {
@@ -114,26 +109,22 @@ struct CreateGroupsTopic : Repeatable<true> {
 
 /// The same for the topic that holds the transactional ids.
 struct CreateTransactionsTopic : Repeatable<true> {
-  static constexpr uint32_t kLevel = kTransactionsFeatureLevel;
   Uuid id;
   int32_t partitions = 0;
   static void Fields(auto& m, auto& v) { v(m.id), v(m.partitions); }
 };
 
 struct FinalizeUpgrade : Repeatable<true> {
-  static constexpr uint32_t kLevel = 2;
   static void Fields(auto&, auto&) {}
 };
 
 /// Deletes a live topic, bypassing the trash.
 struct EraseTopic : Repeatable<false> {
-  static constexpr uint32_t kLevel = kTrashFeatureLevel;
   std::string name;
   static void Fields(auto& m, auto& v) { v(m.name); }
 };
 
 struct UndeleteTopic : Repeatable<false> {
-  static constexpr uint32_t kLevel = kTrashFeatureLevel;
   std::string name;
   std::optional<Uuid> id;  // nullopt: the only deleted topic of that name
   std::string new_name;    // empty: it keeps its name
@@ -141,7 +132,6 @@ struct UndeleteTopic : Repeatable<false> {
 };
 
 struct PurgeTopic : Repeatable<false> {
-  static constexpr uint32_t kLevel = kTrashFeatureLevel;
   std::string name;
   std::optional<Uuid> id;  // nullopt: every deleted topic of that name
   static void Fields(auto& m, auto& v) { v(m.name), v(m.id); }
@@ -149,13 +139,11 @@ struct PurgeTopic : Repeatable<false> {
 
 /// The node that sends it has checked keys and values.
 struct AlterClusterConfigs : Repeatable<false> {
-  static constexpr uint32_t kLevel = kClusterConfigFeatureLevel;
   std::map<std::string, std::optional<std::string>> changes;
   static void Fields(auto& m, auto& v) { v(m.changes); }
 };
 
 struct AlterUser : Repeatable<false> {
-  static constexpr uint32_t kLevel = kSecurityFeatureLevel;
   security::UserChange change;
   /// In case the cluster has none. The sender draws it: the controller's random numbers are seeded.
   std::string token_key;
@@ -163,32 +151,27 @@ struct AlterUser : Repeatable<false> {
 };
 
 struct AlterAcls : Repeatable<false> {  // a late repetition could undo a later change
-  static constexpr uint32_t kLevel = kSecurityFeatureLevel;
   std::vector<security::Acl> add;
   std::vector<security::Acl> remove;
   static void Fields(auto& m, auto& v) { v(m.add), v(m.remove); }
 };
 
 struct AlterQuotas : Repeatable<false> {
-  static constexpr uint32_t kLevel = kQuotaFeatureLevel;
   std::vector<quotas::Change> changes;
   static void Fields(auto& m, auto& v) { v(m.changes); }
 };
 
 struct StartCompaction : Repeatable<true> {
-  static constexpr uint32_t kLevel = kCompactionFeatureLevel;
   std::string topic;
   static void Fields(auto& m, auto& v) { v(m.topic); }
 };
 
 struct AlterQueue : Repeatable<false> {
-  static constexpr uint32_t kLevel = kQueueFeatureLevel;
   QueueChange change;
   static void Fields(auto& m, auto& v) { v(m.change); }
 };
 
 struct ChangeBackup : Repeatable<true> {
-  static constexpr uint32_t kLevel = kBucketFeatureLevel;
   BackupChange change;
   static void Fields(auto& m, auto& v) {
     v(m.change);
@@ -197,13 +180,11 @@ struct ChangeBackup : Repeatable<true> {
 };
 
 struct ChangeMirror : Repeatable<false> {
-  static constexpr uint32_t kLevel = kMirrorFeatureLevel;
   MirrorChange change;
   static void Fields(auto& m, auto& v) { v(m.change); }
 };
 
-/// Never reorder: the place is the tag on the wire. An older program that leads does not know the
-/// last ones.
+/// Never reorder: the place is the tag on the wire.
 using Request =
     std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs, AllotProducerIds,
                  MovePartition, AddNode, RemoveNode, RegisterNode, SettleReplicas,
@@ -232,7 +213,5 @@ Bytes EncodeAnswer(const Answer& answer);
 Result<Answer> DecodeAnswer(std::string_view bytes);
 
 bool IsRepeatable(const Request& request);
-/// Its kLevel, if it has one: a program of a lower feature level cannot decode it.
-uint32_t LevelOf(const Request& request);
 
 }  // namespace jangada::server::request

@@ -3,8 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "server/controller/upgrade.h"
-
 namespace jangada::server {
 namespace {
 
@@ -33,19 +31,7 @@ bool PredatesRestore(const ClusterMetadata& metadata, const Uuid& cluster_id) {
   return !cluster_id.IsZero() && !metadata.cluster_id.IsZero() && metadata.cluster_id != cluster_id;
 }
 
-std::optional<record::Body> PlanRestore(const ClusterMetadata& metadata, const Uuid& cluster_id) {
-  if (!PredatesRestore(metadata, cluster_id)) return std::nullopt;
-  // No node needs to be asked: programs of lower levels cannot open a restored folder.
-  if (metadata.feature_level < kRestoreFeatureLevel) {
-    return record::SetFeatureLevel{kRestoreFeatureLevel};
-  }
-  return record::RestoreCluster{cluster_id};
-}
-
 Result<int64_t> ApplyRestore(const record::RestoreCluster& command, ClusterMetadata* metadata) {
-  if (metadata->feature_level < kRestoreFeatureLevel) {
-    return NeedsFeatureLevel(kRestoreFeatureLevel, metadata->feature_level);
-  }
   if (PredatesRestore(*metadata, command.cluster_id)) {
     TakeRestoredIdentity(command.cluster_id, metadata);
   }

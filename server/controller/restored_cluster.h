@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 
 #include "base/result.h"
 #include "base/uuid.h"
@@ -16,9 +15,6 @@ namespace jangada::server {
 
 /// `cluster_id`, here and below, is the one in this node's folder; zero if it has none yet.
 bool PredatesRestore(const ClusterMetadata& metadata, const Uuid& cluster_id);
-
-/// The record that the controller's leader must propose next; nullopt: no restore is under way.
-std::optional<record::Body> PlanRestore(const ClusterMetadata& metadata, const Uuid& cluster_id);
 
 /// See ApplyRecord.
 Result<int64_t> ApplyRestore(const record::RestoreCluster& command, ClusterMetadata* metadata);

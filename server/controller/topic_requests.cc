@@ -105,6 +105,11 @@ Status CheckFewerReplicas(const TopicInfo& topic, size_t replicas) {
   return CheckMinInsyncReplicas(config.min_insync_replicas, static_cast<int32_t>(replicas));
 }
 
+void SetDefaultFactor(const ClusterMetadata& metadata, record::CreateTopic* topic) {
+  topic->replication_factor = WantedReplicasOf(metadata);
+  topic->awaits_third_node = AwaitsThirdNode(metadata, topic->replication_factor);
+}
+
 }  // namespace
 
 /// Whether the cluster bears so many partitions more. Those in the trash do not count: they are
@@ -116,14 +121,6 @@ Status ControllerLeader::CheckRoomFor(size_t partitions) const {
   return Invalid("a cluster can have at most " + std::to_string(kMaxPartitionsOfCluster) +
                  " partitions; this one has " + std::to_string(present) +
                  ": delete topics, or give new ones fewer partitions");
-}
-
-Status ControllerLeader::SetDefaultFactor(record::CreateTopic* topic) const {
-  topic->replication_factor = WantedReplicasOf(metadata());
-  topic->awaits_third_node = AwaitsThirdNode(metadata(), topic->replication_factor);
-  // The first topic of a new cluster waits for the level that can record this.
-  if (topic->replication_factor >= kUsualReplicas) return {};
-  return CheckNotFinalizing(kGrowingReplicasFeatureLevel);
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request) const {
@@ -142,13 +139,10 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
   if (!request.assignment.empty()) {
     body.replication_factor = static_cast<int32_t>(request.assignment.front().size());
   } else if (request.replication_factor == kDefaultReplicas) {
-    TRY(SetDefaultFactor(&body));
+    SetDefaultFactor(metadata(), &body);
     placed_replicas = DefaultReplicasOf(metadata());
   }
-  const Status valid = context_.host.ValidateTopicConfigs(request.configs, body.replication_factor);
-  // A new cluster may be raising its feature level just now, and then takes the settings.
-  if (!valid.ok()) TRY(CheckNotFinalizing(kNewestFeatureLevel));
-  TRY(valid);
+  TRY(context_.host.ValidateTopicConfigs(request.configs, body.replication_factor));
   TRY(CheckSettingsAgree({}, {request.configs.begin(), request.configs.end()}));
   body.name = request.name;
   body.id = request.id;
@@ -194,7 +188,7 @@ Result<record::Body> ControllerLeader::PlanInternalTopic(const char* name, Topic
   body.name = name;
   body.id = id;
   body.kind = kind;
-  TRY(SetDefaultFactor(&body));
+  SetDefaultFactor(metadata(), &body);
   TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), partitions,
                                               DefaultReplicasOf(metadata())));
   SpreadLeadersOverShards(context_.host.ShardCount(), &body.assignment);
@@ -203,9 +197,7 @@ Result<record::Body> ControllerLeader::PlanInternalTopic(const char* name, Topic
 
 Result<record::Body> ControllerLeader::Plan(const request::DeleteTopic& request) const {
   const TrashPolicy policy = context_.host.CurrentTrashPolicy();
-  if (metadata().feature_level < kTrashFeatureLevel || policy.retention_ms == 0) {
-    return Plan(request::EraseTopic{{}, request.name});
-  }
+  if (policy.retention_ms == 0) return Plan(request::EraseTopic{{}, request.name});
   TRY_ASSIGN(const TopicPtr topic, FindTopicToDelete(metadata(), request.name));
   return record::Body(record::TrashTopic{topic->name, topic->id, policy.now_ms});
 }
@@ -326,7 +318,6 @@ Result<record::Body> ControllerLeader::Plan(const request::StartCompaction& requ
                   "' does not include compact; set it with `jangada topic alter " + topic->name +
                   " --set cleanup.policy=compact`");
   }
-  TRY(CheckNotFinalizing(kCompactionFeatureLevel));
   return record::Body(record::StartCompaction{topic->name, topic->id});
 }
 

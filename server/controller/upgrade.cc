@@ -62,12 +62,6 @@ Error NeedsFeatureLevel(uint32_t needed, uint32_t present) {
               "finalize-upgrade`, then try again"};
 }
 
-bool IsOlderThan(uint32_t level, std::optional<NodeId> leader,
-                 const std::map<NodeId, NodeView>& nodes) {
-  const auto known = leader ? nodes.find(*leader) : nodes.end();
-  return known != nodes.end() && known->second.condition.feature_level < level;
-}
-
 std::map<NodeId, NodeView> KnownNodes(const Liveness& liveness, NodeId self, int64_t now_us) {
   std::map<NodeId, NodeView> nodes = liveness.Nodes(now_us);
   nodes[self] = {.live = true, .condition = {.feature_level = kNewestFeatureLevel}};

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <map>
-#include <optional>
 
 #include "base/ids.h"
 #include "server/cluster/cluster_metadata.h"
@@ -22,10 +21,6 @@ Error CannotFinalize(const UpgradeView& upgrade);
 
 /// The refusal of a change that a cluster of level `present` must not record.
 Error NeedsFeatureLevel(uint32_t needed, uint32_t present);
-
-/// The leader of the controller would not understand a request of that level.
-bool IsOlderThan(uint32_t level, std::optional<NodeId> leader,
-                 const std::map<NodeId, NodeView>& nodes);
 
 /// What this node knows of all nodes, itself included.
 std::map<NodeId, NodeView> KnownNodes(const Liveness& liveness, NodeId self, int64_t now_us);

@@ -69,7 +69,7 @@ void AddLagCoverage(const Assessment& all, v1::GetStatusResponse& status) {
   std::set<int32_t> measured;
   for (const auto& [id, node] : all.nodes) {
     if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
-    if (!node.report->has_lag_coverage()) return;  // an older node may have measured the rest
+    if (!node.report->has_lag_coverage()) return;  // it was not asked about groups
     const v1::NodeReport::LagCoverage& coverage = node.report->lag_coverage();
     measured.insert(coverage.measured().begin(), coverage.measured().end());
     if (coverage.more_groups()) status.set_more_groups(true);

@@ -251,8 +251,7 @@ void Coordinator::WriteRecords(const std::string& id, Live* live) {
     live->topics.Follow(record, *metadata);
     WriteOwner(id, live->owner);
     SetGroup set{id, context_.DateMs(), record};
-    const bool names_topics =
-        metadata->feature_level >= kAssignedTopicsFeatureLevel && !live->topics.ids().empty();
+    const bool names_topics = !live->topics.ids().empty();
     Propose(names_topics
                 ? Command(SetGroupAndTopics{std::move(set), metadata->version, live->topics.ids()})
                 : Command(std::move(set)),
@@ -309,7 +308,6 @@ void Coordinator::OnRecorded(const std::string& id, uint64_t incarnation, uint64
 }
 
 void Coordinator::Propose(const Command& command, Callback<GroupError> done) {
-  CHECK_LE(LevelOf(command), options_.metadata()->feature_level);
   Bytes payload = EncodeCommand(command);
   if (payload.size() > kMaxCommandBytes + kMaxGroupBytes) return done(GroupError::kTooLarge);
   replica_.Append(

@@ -171,12 +171,11 @@ class Coordinator final : public ReplicatedLog {
   /// `caller`, if the group is new.
   const std::string& OwnerOf(const std::string& group, const std::string& caller) const;
   void WriteOwner(const std::string& group, const std::string& owner);
-  size_t MaxBytes() const;
   /// What the members of all live groups say of themselves and are assigned; the largest must fit.
-  size_t MaxLiveBytes() const { return std::max(2 * MaxBytes(), 2 * kMaxGroupBytes); }
+  size_t MaxLiveBytes() const { return std::max(2 * options_.max_bytes, 2 * kMaxGroupBytes); }
   bool HasRoomFor(const std::string& group, const std::string& owner) const;
   bool HasRoomToStage(const std::string& owner) const;
-  bool IsFull() const { return state_.bytes() >= MaxBytes(); }
+  bool IsFull() const { return state_.bytes() >= options_.max_bytes; }
   bool IsFullFor(const std::string& owner) const;
   bool HasReserves() const;
   size_t RoomForMembers(const std::string& owner) const;

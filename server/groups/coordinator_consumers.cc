@@ -34,11 +34,6 @@ void Coordinator::Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> 
   const std::string owner = request.owner.empty() ? OwnerOf(id, {}) : request.owner;
   const Moment now = Now(owner);
   if (now.metadata->version < state_.metadata_version()) return done({GroupError::kLoading});
-  if (now.metadata->feature_level < kConsumerProtocolFeatureLevel) {
-    return done({GroupError::kNotEnabled,
-                 "The cluster does not offer group.protocol=consumer before its upgrade is "
-                 "finalized: use group.protocol=classic until then."});
-  }
   if (id.empty()) return done({GroupError::kInvalidRequest, "The group id is empty."});
   if (!request.pattern.value_or("").empty() && !request.match) {
     constexpr size_t kMaxMatchesOfCaller = 256;
@@ -125,10 +120,6 @@ void Coordinator::StartConsumers(ConsumerHeartbeat request, const Moment& now,
 
 void Coordinator::WriteChanges(const std::string& id, Live* live) {
   while (std::optional<ChangeConsumerGroup> change = live->consumers->TakeChange()) {
-    // A node that has just started may not know the cluster's level yet.
-    if (options_.metadata()->feature_level < kConsumerProtocolFeatureLevel) {
-      return live->consumers->OnRecorded(GroupError::kLoading, context_.executor.NowUs());
-    }
     WriteOwner(id, live->owner);
     change->group = id;
     change->at_ms = context_.DateMs();

@@ -20,7 +20,6 @@ const std::string& Coordinator::OwnerOf(const std::string& group, const std::str
 void Coordinator::WriteOwner(const std::string& group, const std::string& owner) {
   const KeptGroup* kept = state_.Find(group);
   if (owner.empty() || (kept != nullptr && kept->owner == owner)) return;
-  if (options_.metadata()->feature_level < kOwnersFeatureLevel) return;
   Propose(SetOwner{group, context_.DateMs(), owner}, [](GroupError) {});
 }
 
@@ -33,18 +32,11 @@ void Coordinator::NoteJoin(const std::string& group, const std::string& caller, 
   }
 }
 
-/// The table shrinks with the node's memory only once users have shares of it.
-size_t Coordinator::MaxBytes() const {
-  const bool may_shrink = options_.metadata()->feature_level >= kOwnersFeatureLevel;
-  return may_shrink ? options_.max_bytes : kMaxShardBytes;
-}
-
-/// The reserves need owners in the log, and must leave a checkpoint that fits in one message.
+/// The reserves must leave a checkpoint that fits in one message.
 bool Coordinator::HasReserves() const {
   constexpr size_t kMaxCheckpointBytes = (64 << 20) - kMaxGroupBytes;
   const size_t live_reserve = live_bytes_.total() - std::min(live_bytes_.total(), MaxLiveBytes());
-  return state_.bytes() + state_.staged().bytes() + live_reserve < kMaxCheckpointBytes &&
-         options_.metadata()->feature_level >= kOwnersFeatureLevel;
+  return state_.bytes() + state_.staged().bytes() + live_reserve < kMaxCheckpointBytes;
 }
 
 size_t Coordinator::RoomForMembers(const std::string& owner) const {
@@ -54,7 +46,7 @@ size_t Coordinator::RoomForMembers(const std::string& owner) const {
 }
 
 bool Coordinator::IsFullFor(const std::string& owner) const {
-  return IsFull() && (!HasReserves() || state_.shares().ReserveOf(owner, MaxBytes()) == 0);
+  return IsFull() && (!HasReserves() || state_.shares().ReserveOf(owner, options_.max_bytes) == 0);
 }
 
 void Coordinator::NoteFull() const {
@@ -88,7 +80,7 @@ bool Coordinator::HasRoomFor(const std::string& group, const std::string& owner)
 
 /// A full shard lets its offsets move on, and staged ones stand beside them.
 bool Coordinator::HasRoomToStage(const std::string& owner) const {
-  const size_t limit = MaxBytes() / 2;
+  const size_t limit = options_.max_bytes / 2;
   if (state_.staged().bytes() < limit) return true;
   quotas::UserShares staged;
   for (const auto& [group, bytes] : state_.staged().BytesByGroup()) {

@@ -53,8 +53,7 @@ GroupError Coordinator::CheckStager(const CommitOffsets& request) {
 void Coordinator::Stage(StageOffsets request, Callback<Result<OffsetErrors>> done) {
   const ClusterMetadataPtr metadata = options_.metadata();
   GroupError error = CheckGroup(request.commit.member.group);
-  if (error == GroupError::kNone && (metadata->version < state_.metadata_version() ||
-                                     metadata->feature_level < kTransactionsFeatureLevel)) {
+  if (error == GroupError::kNone && metadata->version < state_.metadata_version()) {
     error = GroupError::kLoading;
   }
   if (error == GroupError::kNone &&

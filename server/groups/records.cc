@@ -1,7 +1,6 @@
 #include "server/groups/records.h"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 
 #include "server/cluster/commands.h"
@@ -9,23 +8,8 @@
 namespace jangada::server::groups {
 namespace {
 
-/// The feature level of each kind of command, by its place.
-constexpr std::array<uint32_t, std::variant_size_v<Command>> kLevels = {
-    1,
-    1,
-    1,
-    1,
-    1,
-    1,
-    kTransactionsFeatureLevel,
-    kTransactionsFeatureLevel,
-    kTransactionsFeatureLevel,
-    kConsumerProtocolFeatureLevel,
-    kAssignedTopicsFeatureLevel,
-    kOwnersFeatureLevel,
-    kStampsFeatureLevel,
-    kStampsFeatureLevel};
-static_assert(kLevels.back() != 0, "a new kind of command needs a feature level");
+static_assert(std::variant_size_v<Command> == 14,
+              "a new kind of command needs a feature level (server/cluster/feature_level.h)");
 
 constexpr size_t kMaxIdInLog = 128;
 
@@ -68,8 +52,6 @@ std::string ForLog(const std::string& group) {
       '?');
   return shown;
 }
-
-uint32_t LevelOf(const Command& command) { return kLevels.at(command.index()); }
 
 Bytes EncodeCommand(const Command& command) { return fields::EncodeCommand(command); }
 

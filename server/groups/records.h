@@ -185,9 +185,6 @@ using Command = std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, Dele
 /// A group's id as a line of the log may show it: clients choose it, of any bytes and length.
 std::string ForLog(const std::string& group);
 
-/// Programs of lower feature levels do not know the command: it is proposed only in clusters whose
-/// level is as high.
-uint32_t LevelOf(const Command& command);
 Bytes EncodeCommand(const Command& command);
 /// kUnsupportedVersion for a version or kind that this program doesn't know; kDataCorrupt for bytes
 /// that no version wrote.

@@ -51,7 +51,6 @@ enum class GroupError : uint8_t {
   kInvalidPattern,
   kInvalidRequest,
   kNotConvertible,  // its classic members can't share the group with others
-  kNotEnabled,      // the cluster's feature level is too low
 };
 
 /// Bounds of what clients name. Groups have ids as topics have names, but of any characters.

@@ -18,6 +18,7 @@ Controller::Options FrontOptions(const NodeInfo& self, const NodeIdentity& ident
   options.self = self;
   options.seed_disks = identity.seed_disks;
   options.cluster_id = identity.cluster_id;
+  options.feature_level = identity.feature_level;
   for (const SeedNode& seed_node : seed_nodes) {
     if (seed_node.node != self.id) options.first_peers.push_back(seed_node.node);
   }

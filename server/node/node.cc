@@ -175,6 +175,7 @@ Status Node::Impl::OpenDisk() {
   TRY(CheckFeatureLevel(folder->meta()));
   // Before anything is made there: the disk that holds the log may not be mounted yet.
   TRY(CheckLogPresence(*folder));
+  TRY(RecordFloorLevel(*folder));
   identity = std::make_unique<SavedIdentity>(
       folder->meta(), [this](const storage::DataFolderMeta& meta) -> Status {
         TRY(folder->Save(meta));  // first: older programs refuse the folder before its log changes
@@ -245,7 +246,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .cleaner = &cleaner->cleaner(),
       .objects = bucket.get()};
   surroundings.base.duplicate_checker = std::make_shared<DuplicateChecker>(duplicates_thread);
-  const ShardCounts counts = CountShards(config, allowance, folder->meta().feature_level);
+  const ShardCounts counts = CountShards(config, allowance);
   log::Info("divides its partitions shards={} threads={}", counts.shards, counts.threads);
   for (size_t i = 0; i < counts.threads; ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));

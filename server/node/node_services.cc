@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "server/backup/local_backup.h"
 #include "server/bucket/bucket.h"
-#include "server/cluster/feature_level.h"
 #include "server/controller/restored_cluster.h"
 
 namespace jangada::server {
@@ -60,7 +59,6 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                               .seed = seed_,
                               .shards = surroundings.shards,
                               .base = base,
-                              .peer_levels = &peer_levels_,
                               .cleaner = surroundings.cleaner,
                               .coordinator_bytes = surroundings.coordinator_bytes,
                               .backlog_bytes = surroundings.backlog_bytes},
@@ -98,7 +96,6 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                       .store = *store_,
                       .transport = *network_,
                       .metadata = metadata_,
-                      .peer_levels = peer_levels_,
                       .with_replica = std::bind_front(&PeerDispatcher::WithReplica, &dispatcher_),
                       .memory = surroundings.upkeep_memory,
                       .scrub_file = surroundings.scrub_file});
@@ -163,6 +160,7 @@ void NodeServices::FindCluster() {
         network_->SetPeers(peers_.Addresses());
       },
       policy);
+  bootstrap_->SetPeerLevels(peer_levels_);
   // The peer port is open already, and a node that has connected by now does not call again.
   for (const auto& [node, addresses] : peers_.Addresses()) {
     if (node != known.node) bootstrap_->OnCaller(node);
@@ -175,6 +173,9 @@ void NodeServices::FindCluster() {
     if (!decided.ok()) {
       Fatal(decided.error());
       return;
+    }
+    if (!decided->seed_disks.empty() && decided->feature_level < kNewestFeatureLevel) {
+      publisher_->OnFoundingWithOlderNodes();
     }
     StartController(*decided);
   });
@@ -330,7 +331,6 @@ void NodeServices::OnRoleChange(GroupId, const raft::RoleChange& change, bool re
 Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                                           int32_t replication_factor) const {
   TRY_ASSIGN(const TopicConfig parsed, ParseTopicConfig(configs));
-  TRY(CheckClusterKnowsConfigs(configs, metadata_.Get()->feature_level));
   if (parsed.tiers && bucket_ == nullptr) {
     return Error{ErrorCode::kInvalidArgument,
                  "topic config remote.storage.enable needs a bucket; set object_storage.url"};

@@ -5,20 +5,15 @@
 #include <utility>
 
 #include "server/broker/node_budgets.h"
-#include "server/cluster/feature_level.h"
 
 namespace jangada::server {
 
-ShardCounts CountShards(const Config& config, const Allowance& allowance, uint32_t feature_level) {
+ShardCounts CountShards(const Config& config, const Allowance& allowance) {
   constexpr size_t kMostDefaultShards = 8;  // beyond that, the one log writer is the limit
   if (const auto chosen = static_cast<size_t>(config.shards); chosen > 0) return {chosen, chosen};
   // On one thread the shards share each message to a peer, and the log writer and gRPC need the
   // other core anyway.
   if (allowance.processors == 2) return {.shards = 2, .threads = 1};
-  // Older programs have a shard for each core, and ignore batched heartbeats in other lanes.
-  if (feature_level > 0 && feature_level < kHeartbeatLanesFeatureLevel) {
-    return {allowance.processors, allowance.processors};
-  }
   // Powers of two need few lanes of heartbeats between nodes that differ. They also spread each
   // node's leaders over all shards where an odd number of nodes take turns in leading.
   const size_t shards = std::bit_floor(std::min(allowance.processors, kMostDefaultShards));

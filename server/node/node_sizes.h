@@ -14,8 +14,7 @@ struct ShardCounts {
   size_t shards = 1;
   size_t threads = 1;
 };
-/// `feature_level` is the one that the data directory records; 0 in a new one.
-ShardCounts CountShards(const Config& config, const Allowance& allowance, uint32_t feature_level);
+ShardCounts CountShards(const Config& config, const Allowance& allowance);
 
 /// Each worker may hold an expanded batch, so the memory bounds their number too.
 size_t WorkerCount(const Allowance& allowance);

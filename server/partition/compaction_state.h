@@ -10,7 +10,7 @@
 
 namespace jangada::server {
 
-/// A leader raises the clean points; 0 leaves one as it is. From kCompactionFeatureLevel on.
+/// A leader raises the clean points; 0 leaves one as it is.
 struct CompactCommand {
   int64_t clean_point = 0;
   int64_t cleaned_everywhere = 0;

@@ -112,8 +112,7 @@ class Partition final : public ReplicatedLog {
 
   /// Gives up the batches within these offsets of which no replica has a sound copy; answers once
   /// that is committed. Others stay as they are. kUnavailable: a member has yet to say whether it
-  /// has a copy, or the bucket was not searched for one. REQUIRES: the cluster has
-  /// kRepairFeatureLevel.
+  /// has a copy, or the bucket was not searched for one.
   void GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done);
 
   /// Replaces batches of which no replica has a sound copy by those of `copies` that are the same.

@@ -7,7 +7,6 @@
 #include <memory>
 
 #include "base/workers.h"
-#include "server/cluster/feature_level.h"
 #include "server/cluster/partition_view.h"
 #include "server/cluster/topic_config.h"
 #include "server/partition/duplicate_checker.h"
@@ -47,8 +46,6 @@ struct PartitionOptions {
   bool is_restored = false;  // from a bucket, now or earlier: producers may be older than its log
   bool awaits_restore = false;    // it serves once its log says that the restore has ended
   bool restores_locally = false;  // that restore downloads the chunks
-  /// The cluster's.
-  std::function<uint32_t()> feature_level = [] { return kNewestFeatureLevel; };
   /// A batch that was appended before this date may have a wrong max timestamp in its header.
   std::function<int64_t()> headers_true_from_ms = [] { return INT64_MIN; };
 };

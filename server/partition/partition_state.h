@@ -31,8 +31,7 @@ namespace jangada::server {
 /// Records below `offset` are no longer part of the log.
 struct TrimCommand {
   int64_t offset = 0;
-  /// From here to `offset` the log has only markers and aborted records. From
-  /// kDeletedRecordsEndFeatureLevel on.
+  /// From here to `offset` the log has only markers and aborted records.
   std::optional<int64_t> records_end = {};
   friend bool operator==(const TrimCommand&, const TrimCommand&) = default;
 };
@@ -41,7 +40,7 @@ struct ExpireProducersCommand {
   friend bool operator==(const ExpireProducersCommand&, const ExpireProducersCommand&) = default;
 };
 /// No replica has a sound copy of these batches, and an operator has given them up: each replica
-/// puts an empty batch in their place. From kRepairFeatureLevel on.
+/// puts an empty batch in their place.
 struct GiveUpCommand {
   struct Batch {
     raft::Position position;
@@ -52,7 +51,6 @@ struct GiveUpCommand {
   std::vector<Batch> batches;  // ascending
   friend bool operator==(const GiveUpCommand&, const GiveUpCommand&) = default;
 };
-/// BeginTransaction: from kTransactionsFeatureLevel on.
 using PartitionCommand =
     std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction,
                  CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue,
@@ -60,7 +58,7 @@ using PartitionCommand =
                  Divergence>;
 static_assert(std::variant_size_v<PartitionCommand> == 13,
               "programs without a new kind of command stop at it: propose it only where "
-              "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
+              "ClusterMetadata::feature_level is high enough (server/cluster/feature_level.h)");
 
 /// The payload of the entry. Never changes silently: docs/internals/storage-format.md.
 Bytes EncodeCommand(const PartitionCommand& command);

@@ -78,7 +78,6 @@ bool Trimmer::MayHoldInputOfPendingCommits(int64_t date_ms) const {
   const bucket::Bucket* const bucket = core_.options().bucket;
   return bucket != nullptr && bucket->ownership() != bucket::Ownership::kReader &&
          core_.config().uploads && state_.has_transactions() &&
-         core_.options().feature_level() >= kStampsFeatureLevel &&
          (date_ms == 0 ||
           bucket->commits_whole_before_ms() < date_ms + bucket->tuning().positions_margin_ms);
 }
@@ -117,8 +116,7 @@ void Trimmer::ProposeTrim(int64_t offset, Callback<Result<int64_t>> done) {
                         }));
   };
   // The records of an open transaction may yet be committed.
-  if (!state_.has_transactions() || state_.last_stable_offset() < offset ||
-      core_.options().feature_level() < kDeletedRecordsEndFeatureLevel) {
+  if (!state_.has_transactions() || state_.last_stable_offset() < offset) {
     return propose(offset);
   }
   if (state_.records_end_offset() <= offset) return propose(state_.records_end_offset());

@@ -2,7 +2,7 @@
 // first; the changes are written to the audit log here.
 //
 // Any thread; `done` runs on an unspecified one. Errors: kInvalidArgument; kFailedPrecondition
-// below kQuotaFeatureLevel or at kMaxQuotas; kUnavailable: not done; kTimeout: perhaps done.
+// at kMaxQuotas; kUnavailable: not done; kTimeout: perhaps done.
 #pragma once
 
 #include <memory>

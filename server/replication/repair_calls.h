@@ -1,6 +1,5 @@
 // Repair calls: how a replica asks another for sound copies of its damaged entries (PeerCall
-// "replica.entries"). Any member answers, whatever its role, if its program knows
-// kRepairFeatureLevel; the others are not asked. Pure; any thread.
+// "replica.entries"). Any member answers, whatever its role. Pure; any thread.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,6 @@
 
 #include "base/log.h"
 #include "raft/quorum.h"
-#include "server/cluster/feature_level.h"
 #include "server/replication/placeholders.h"
 #include "storage/cleaner/cleaned_entries.h"
 #include "storage/entry_cache.h"
@@ -32,7 +31,6 @@ constexpr int64_t kPauseOfLostUs = 60'000'000;
 
 void Repairer::OnDamage() {
   if (!core_.running() || !table().FindFrom(core_.group(), 0)) return;
-  was_met_ = true;
   if (pause_us_ == 0) {
     pause_us_ = kFirstPauseUs;
     ++core_.counters().damage_found;
@@ -150,11 +148,6 @@ void Repairer::AskNext(Search search) {
     ++request.last;
   }
   const NodeId peer = search.peers[search.asked];
-  if (const PeerLevels* levels = core_.context().peer_levels;
-      levels != nullptr && levels->IsBelow(peer, kRepairFeatureLevel)) {
-    return OnAnswer(std::move(search),
-                    Error{ErrorCode::kUnsupportedVersion, "the node runs an older release"});
-  }
   auto on_shard = core_.InSession([this, search = std::move(search)](const auto& bytes) mutable {
     if (core_.running()) OnAnswer(std::move(search), bytes);
   });
@@ -172,15 +165,7 @@ void Repairer::AskNext(Search search) {
 void Repairer::OnAnswer(Search search, const Result<Bytes>& bytes) {
   const NodeId peer = search.peers[search.asked++];
   Result<RepairAnswer> answer = bytes.ok() ? DecodeRepairAnswer(*bytes) : bytes.error();
-  if (!answer.ok()) {
-    // A node of an older release gives no copy, but it can serve the readers itself.
-    if (answer.error().code == ErrorCode::kUnsupportedVersion && core_->IsLeader() &&
-        std::exchange(was_met_, false)) {
-      driver_.Touch();
-      (void)core_->TransferLeadership(peer);  // refused: the next reader tries again
-    }
-    return AskNext(std::move(search));
-  }
+  if (!answer.ok()) return AskNext(std::move(search));
   std::vector<raft::Entry>& copies = answer->entries;
   std::erase_if(copies, [this](const raft::Entry& copy) { return !Fits(copy); });
   std::erase_if(copies, [&](const auto& copy) { return !IsCleanEnough(copy, answer->cleaned); });

@@ -90,8 +90,6 @@ class Repairer {
 
   bool in_pass_ = false;
   bool has_repaired_ = false;  // in this pass
-  bool was_met_ =
-      false;  // by a reader, since this replica last handed its leadership away for that
   bool with_lost_ = false;     // this pass also asks again for entries that were lost
   uint64_t found_before_ = 0;  // DamageTable::Totals::found when the last pass began
   NodeId last_donor_;          // is asked first, so that a silent peer delays one entry only

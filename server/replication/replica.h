@@ -148,9 +148,9 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
     repairer_.OnLogStartMoved();
   }
 
-  /// Drops from the store exactly what lies below the log start offset. With `may_blank` that
-  /// includes the deleted records of the first batch. kUnavailable: not now.
-  void DropDeleted(bool may_blank, Callback<Status> done);
+  /// Drops from the store exactly what lies below the log start offset, including the
+  /// deleted records of the first batch. kUnavailable: not now.
+  void DropDeleted(Callback<Status> done);
   /// Gives committed entries other payloads, in the store and for all later reads.
   void ReplaceEntries(std::vector<raft::Entry> entries, Callback<Status> done) override;
 

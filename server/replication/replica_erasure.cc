@@ -8,7 +8,7 @@
 
 namespace jangada::server {
 
-void Replica::DropDeleted(bool may_blank, Callback<Status> done) {
+void Replica::DropDeleted(Callback<Status> done) {
   if (!core_.running()) return done(Error{ErrorCode::kUnavailable, "the replica does not run"});
   const AppliedState& state = applier_.state();
   const int64_t start = machine_->local_start_offset();
@@ -16,7 +16,7 @@ void Replica::DropDeleted(bool may_blank, Callback<Status> done) {
   if (start >= state.next_offset) {
     return checkpointer_.TrimTo({state.applied + 1, state.next_offset}, std::move(done));
   }
-  auto on_read = [this, alive = core_.session(), start, may_blank, revision = cleaning_.revision(),
+  auto on_read = [this, alive = core_.session(), start, revision = cleaning_.revision(),
                   done = std::move(done)](Result<std::vector<raft::Entry>> read) mutable {
     if (!read.ok()) return done(read.error());
     if (alive.expired() || !core_.running() || read->empty()) {
@@ -24,9 +24,9 @@ void Replica::DropDeleted(bool may_blank, Callback<Status> done) {
     }
     raft::Entry& first = read->front();
     const TrimPoint point{first.index, first.base_offset};
-    checkpointer_.TrimTo(point, [this, first = std::move(first), start, may_blank, revision,
+    checkpointer_.TrimTo(point, [this, first = std::move(first), start, revision,
                                  done = std::move(done)](const Status& trimmed) mutable {
-      if (!trimmed.ok() || !may_blank || first.base_offset >= start) return done(trimmed);
+      if (!trimmed.ok() || first.base_offset >= start) return done(trimmed);
       if (cleaning_.HasRewrittenSince(revision)) {
         return done(Error{ErrorCode::kUnavailable, "the replica's log is being compacted"});
       }

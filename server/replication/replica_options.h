@@ -8,7 +8,6 @@
 #include "base/executor.h"
 #include "raft/raft.h"
 #include "server/cluster/cluster_clock.h"
-#include "server/cluster/peer_levels.h"
 #include "server/replication/batched_heartbeats.h"
 #include "server/replication/transport.h"
 #include "storage/log_store.h"
@@ -47,10 +46,9 @@ struct ReplicaContext {
   WriteBacklog& backlog;  // the node's
   BatchedHeartbeats* batched_heartbeats =
       nullptr;  // the shard's; without them every group sends its own heartbeats
-  const ClusterClock* date = nullptr;  // the node's; without it the shard's own clock is believed
-  ElectionQueue* elections = nullptr;  // the shard's; without it no campaign waits
-  const PeerLevels* peer_levels = nullptr;  // the node's; without them all run this program
-  storage::Cleaner* cleaner = nullptr;      // the node's; without it no log is cleaned here
+  const ClusterClock* date = nullptr;   // the node's; without it the shard's own clock is believed
+  ElectionQueue* elections = nullptr;   // the shard's; without it no campaign waits
+  storage::Cleaner* cleaner = nullptr;  // the node's; without it no log is cleaned here
 
   /// Whether what is old may be deleted now: never by a clock that most nodes contradict.
   bool MayDeleteByAge() const { return date == nullptr || date->IsAgreed(executor); }

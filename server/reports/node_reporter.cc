@@ -7,7 +7,6 @@
 #include "base/utf8.h"
 #include "server/broker/broker.h"
 #include "server/cluster/cluster_clock.h"
-#include "server/cluster/feature_level.h"
 #include "server/diagnosis/diagnose.h"
 #include "server/diagnosis/partition_classes.h"
 #include "server/diagnosis/trends.h"
@@ -137,8 +136,7 @@ struct NodeReporter::Impl {
 void NodeReporter::Impl::ObserveVitals(int64_t now_ms) {
   std::set<NodeId> heard;
   for (const auto& [id, node] : broker.Nodes()) {
-    const bool echoes = node.live && node.condition.feature_level >= kEchoFeatureLevel;
-    if (echoes && id != broker.self()) heard.insert(id);
+    if (node.live && id != broker.self()) heard.insert(id);
   }
   std::map<NodeId, std::string> racks;
   const ClusterMetadataPtr metadata = broker.metadata();

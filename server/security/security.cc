@@ -292,11 +292,6 @@ void Security::Load(StatePtr state) {
   if (impl_->state.exchange(state) != state) ++impl_->generation;
 }
 
-void Security::SetProvidersAllowed(const Status& allowed) {
-  impl_->providers_refusal.store(allowed.ok() ? nullptr
-                                              : std::make_shared<const Error>(allowed.error()));
-}
-
 SecurityStats Security::stats() const {
   return {.logins = impl_->logins,
           .failed_logins = impl_->failed_logins,

@@ -173,8 +173,6 @@ class Security {
   void SetDate(std::function<int64_t()> date_ms);
   /// The cluster's present users and ACLs; nullptr: it has none.
   void Load(std::shared_ptr<const SecurityState> state);
-  /// Until an error is replaced by success, it is the answer to every provider's token.
-  void SetProvidersAllowed(const Status& allowed);
   /// Answers what waits for a provider, and stops the workers. Idempotent.
   void Stop();
   SecurityStats stats() const;

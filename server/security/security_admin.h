@@ -3,7 +3,7 @@
 // enforces anything, so that a cluster can be prepared before it is closed.
 //
 // Any thread; `done` runs on an unspecified one, once this node enforces the change. Errors:
-// kInvalidArgument; kFailedPrecondition below kSecurityFeatureLevel or at a limit; kUnavailable:
+// kInvalidArgument; kFailedPrecondition at a limit; kUnavailable:
 // not done; kTimeout: perhaps done.
 #pragma once
 

@@ -165,9 +165,8 @@ struct Security::Impl {
   SecurityAdmin* admin = nullptr;
   std::function<int64_t()> date_ms = [this] { return writer.WallNowMs(); };
 
-  std::atomic<StatePtr> state;                                  // nullptr: not loaded
-  std::atomic<std::shared_ptr<const Error>> providers_refusal;  // nullptr: they are allowed
-  std::atomic<uint64_t> generation = 0;                         // rises after `state` has changed
+  std::atomic<StatePtr> state;           // nullptr: not loaded
+  std::atomic<uint64_t> generation = 0;  // rises after `state` has changed
   std::atomic<uint64_t> logins = 0;
   std::atomic<uint64_t> failed_logins = 0;
   std::atomic<uint64_t> throttled_logins = 0;

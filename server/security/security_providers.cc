@@ -2,20 +2,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/troubles.h"
 #include "server/security/sasl.h"
 #include "server/security/security_impl.h"
 
 namespace jangada::server::security {
-namespace {
-
-constexpr troubles::Trouble kTokensTooEarly = {
-    .kind = "identity_provider",
-    .what = "refused an identity provider's tokens",
-    .impact = "the options oidc.* need a finalized upgrade",
-    .next = "run `jangada cluster finalize-upgrade`"};
-
-}  // namespace
 
 bool Security::trusts_providers() const { return impl_->providers != nullptr; }
 
@@ -31,10 +21,6 @@ oidc::GrantPtr Security::KnownGrant(std::string_view token) {
 void Security::VerifyToken(const Caller& from, std::string token,
                            Callback<Result<oidc::GrantPtr>> done) {
   if (!impl_->state.load()) return done(NotLoaded());
-  if (const auto refusal = impl_->providers_refusal.load()) {
-    troubles::Note(kTokensTooEarly);
-    return done(impl_->Failed(from, "", *refusal));
-  }
   auto conclude = [&impl = *impl_, from, done = std::move(done)](
                       Result<oidc::GrantPtr> grant, const std::string& claimed_name) mutable {
     if (!grant.ok()) {  // nodes may differ in their clocks, keys and options

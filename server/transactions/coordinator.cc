@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/printable.h"
 #include "server/cluster/backup_state.h"
-#include "server/cluster/feature_level.h"
 #include "server/partition/transaction_troubles.h"
 #include "server/transactions/transactional_id.h"
 
@@ -146,12 +145,6 @@ Status Coordinator::CheckServing(std::string_view transactional_id) const {
   return Error{ErrorCode::kNotLeader, "this node does not coordinate the transactional id"};
 }
 
-/// The table shrinks with the node's memory only once users have shares of it.
-size_t Coordinator::MaxBytes() const {
-  const bool may_shrink = options_.host->metadata()->feature_level >= kOwnersFeatureLevel;
-  return may_shrink ? options_.max_bytes : CoordinatorOptions().max_bytes;
-}
-
 Status Coordinator::CheckRoom(std::string_view owner, size_t max_bytes) const {
   if (table_.shares().RoomOf(owner, max_bytes) > 0) return {};
   const std::string where = "partition " + std::to_string(options_.where.partition);
@@ -229,10 +222,9 @@ void Coordinator::Init(InitTransactions request, Callback<Result<ProducerIdentit
                           std::to_string(options_.max_timeout_ms) +
                           " ms; choose such a one, or raise transactions.max_timeout_ms"});
   }
-  if (options_.host->metadata()->feature_level < kOwnersFeatureLevel) request.owner.clear();
   const KeptId* known = table_.Find(id);
   if (known == nullptr) {
-    const Status room = CheckRoom(request.owner, MaxBytes());
+    const Status room = CheckRoom(request.owner, options_.max_bytes);
     if (!room.ok()) return done(room.error());
   } else if (!known->ongoing) {
     // There is nothing to abort, and each try would spend an epoch.
@@ -301,8 +293,7 @@ Status Coordinator::CheckNotLate(const EndTransaction& request) {
 /// Stamps serve only the backup. It may begin a moment after the first commit.
 bool Coordinator::StampsCommits() const {
   const ClusterMetadataPtr metadata = options_.host->metadata();
-  return options_.has_bucket && metadata->feature_level >= kStampsFeatureLevel &&
-         (metadata->backup == nullptr || !metadata->backup->is_read_only);
+  return options_.has_bucket && (metadata->backup == nullptr || !metadata->backup->is_read_only);
 }
 
 void Coordinator::ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done) {
@@ -330,7 +321,8 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
     case TransactionQuestion::Kind::kAdd:
       // Only open transactions take a shard that far, and they end.
       if (const KeptId* known = table_.Find(id);
-          known != nullptr && !CheckRoom(known->owner, MaxBytes() + MaxBytes() / 2).ok()) {
+          known != nullptr &&
+          !CheckRoom(known->owner, options_.max_bytes + options_.max_bytes / 2).ok()) {
         return done(Error{ErrorCode::kThrottled,
                           "the coordinator has no room until open transactions end; try again"});
       }

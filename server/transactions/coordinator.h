@@ -117,7 +117,6 @@ class Coordinator final : public ReplicatedLog {
   void OnLeaderReady(raft::Term term);
   void OnLeadershipLost();
   Status CheckServing(std::string_view transactional_id) const;
-  size_t MaxBytes() const;
   Status CheckRoom(std::string_view owner, size_t max_bytes) const;
   Subject SubjectOf(std::string transactional_id) const;
   /// Proposes the command, with a spare producer id if it may need one.

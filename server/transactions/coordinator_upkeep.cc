@@ -4,7 +4,6 @@
 
 #include "base/log.h"
 #include "base/printable.h"
-#include "server/cluster/feature_level.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
 
@@ -75,7 +74,6 @@ void Coordinator::DeferMarkers() {
   if (DeferCommand progress = deferred_markers_->Progress(kIdsInCommand); !progress.ids.empty()) {
     Propose(std::move(progress), [](const Result<const KeptId*>&) {});
   }
-  if (options_.host->metadata()->feature_level < kDeferredMarkersFeatureLevel) return;
   DeferCommand defer = markers_->Deferrals(kIdsInCommand);
   if (defer.ids.empty()) return;
   const size_t count = defer.ids.size();
@@ -114,7 +112,7 @@ void Coordinator::ArmHousekeeping() {
 void Coordinator::ExpireIds() {
   const bool could_return = in_service_.Ms(context_.executor.NowUs()) >=
                             std::min(groups::kTimeToReturnMs, options_.id_retention_ms);
-  const bool nearly_full = table_.bytes() >= MaxBytes() - MaxBytes() / 4;
+  const bool nearly_full = table_.bytes() >= options_.max_bytes - options_.max_bytes / 4;
   if (!could_return && !nearly_full) return;
   const int64_t now_ms = context_.executor.WallNowMs();
   std::vector<std::pair<int64_t, std::string_view>> idle;

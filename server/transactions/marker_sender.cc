@@ -112,8 +112,7 @@ Error MarkerSender::WhyLate(const Line& line) const {
   if (WaitsOnlyForTrash(line)) {
     return {ErrorCode::kThrottled,
             "the id's last transaction waits for a deleted topic whose partition is unavailable; "
-            "run `jangada cluster finalize-upgrade`, or find the topic with `jangada topic trash` "
-            "and purge it"};
+            "try again, or find the topic with `jangada topic trash` and purge it"};
   }
   return {ErrorCode::kThrottled,
           "the id's last transaction has not ended in all its partitions; try again, and see "

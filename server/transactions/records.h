@@ -42,7 +42,7 @@ struct InitCommand {
   friend bool operator==(const InitCommand&, const InitCommand&) = default;
 };
 
-/// The same, and the id takes that user's share from now on. From kOwnersFeatureLevel on.
+/// The same, and the id takes that user's share from now on.
 struct OwnedInitCommand : InitCommand {
   std::string owner;
   static void Fields(auto& m, auto& v) { InitCommand::Fields(m, v), v(m.owner); }
@@ -70,7 +70,7 @@ struct EndCommand {
   friend bool operator==(const EndCommand&, const EndCommand&) = default;
 };
 
-/// The same, and a commit gets a stamp. From kStampsFeatureLevel on.
+/// The same, and a commit gets a stamp.
 struct StampedEndCommand : EndCommand {
   GroupId coordinator;  // whose log this is
   int64_t date_ms = 0;  // as most nodes have it
@@ -129,7 +129,7 @@ struct DeferCommand {
 };
 
 /// The log went back in time, so producers may have come further than it knows. Aborts what is
-/// ongoing and ends every identity. From kRestoreFeatureLevel on.
+/// ongoing and ends every identity.
 struct FenceCommand {
   /// The id of the restored cluster, for which only the first command counts; zero: a recovery.
   Uuid restored_cluster;

@@ -42,7 +42,7 @@ InstantBroker::InstantBroker() : batch_(SomeBatch()) {
 
 void InstantBroker::AddQueue() {
   auto metadata = std::make_shared<server::ClusterMetadata>(*metadata_);
-  metadata->feature_level = server::kQueueFeatureLevel;
+  metadata->feature_level = server::kNewestFeatureLevel;
   auto queues = std::make_shared<server::QueueSet>();
   queues->Put(std::make_shared<server::QueueInfo>(server::QueueInfo{
       .name = "q", .exists = true, .topics = {{KeyOf(*metadata->FindTopic("t")), {}}}}));

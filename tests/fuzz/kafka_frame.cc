@@ -117,7 +117,7 @@ void RunAs(const char* user, std::string_view bytes) {
   if (mood > 0) {
     const int codes = static_cast<int>(kLastErrorCode) + 1;
     desk.broker().FailWith(static_cast<ErrorCode>(mood % codes));
-    const int group_codes = static_cast<int>(server::GroupError::kNotEnabled) + 1;
+    const int group_codes = static_cast<int>(server::GroupError::kNotConvertible) + 1;
     desk.broker().groups().FailWith(static_cast<server::GroupError>(mood % group_codes));
   }
   {

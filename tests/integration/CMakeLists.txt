@@ -29,7 +29,7 @@ target_link_libraries(odd_machine PRIVATE jangada_options)
 jangada_python_test(odd_machines_test LABELS integration extended)
 jangada_python_test(balance_drain_test FILE balance_test.py::DrainTest LABELS integration)
 foreach(test access_control cluster_config cut_off erase kafka_listeners libraries nearest_replica quota released_bucket
-    shard_threads status tls_ports trash upgrade)
+    new_cluster shard_threads status tls_ports trash upgrade)
   jangada_python_test(${test}_test LABELS integration)
 endforeach()
 

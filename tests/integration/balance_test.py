@@ -11,7 +11,6 @@ from collections.abc import Callable
 from typing import Any
 
 from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, free_offset
-from tests.fixture.releases import NEWEST_LEVEL, feature_level
 
 
 class ClusterTest(unittest.TestCase):
@@ -82,7 +81,6 @@ class DrainTest(ClusterTest):
     def test_partitions_that_are_created_while_a_node_is_down_reach_it_when_it_returns(self) -> None:
         self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "transactions.partitions=1"]))
         self.ask("wait --ready")
-        self.eventually(lambda: feature_level(self.cluster), NEWEST_LEVEL)  # it rises only while all nodes are up
         self.cluster.stop(3)
         self.eventually(lambda: [node["live"] for node in self.json("cluster status")["nodes"]], [True, True, False])
         self.ask("topic create t --replicas 3 --timeout 60")

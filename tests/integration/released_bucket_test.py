@@ -20,7 +20,7 @@ import pathlib
 import subprocess
 
 from tests.fixture.backups import BucketCluster, await_upload
-from tests.fixture.releases import NEWEST_LEVEL, feature_level
+from tests.fixture.releases import FLOOR_LEVEL, NEWEST_LEVEL, feature_level
 from tests.fixture.s3_stand_in import StandIn
 from tests.integration.cli_harness import Cli
 from tests.integration.upgrade_test import AGELESS, DATA, PATIENCE, FingerprintTest, digest
@@ -32,7 +32,6 @@ SETTINGS = [*AGELESS, "object_storage.interval_ms=200"]
 class ReleasedBucketTest(FingerprintTest):
     cluster: BucketCluster
     data: pathlib.Path
-    level: int
 
     def setUp(self) -> None:
         super().setUp()
@@ -47,10 +46,12 @@ class ReleasedBucketTest(FingerprintTest):
         subprocess.run(["tar", "--extract", "--no-same-owner"], cwd=self.folder, timeout=60, check=True,
                        input=lzma.decompress((self.data / f"{name}.tar.xz").read_bytes()))
 
-    def start(self, nodes: int) -> None:
+    def start(self, nodes: int, killed_first: bool = False) -> None:
         self.cluster = BucketCluster(self.bucket.for_nodes(PREFIX), nodes, SETTINGS, self.folder)
         self.addCleanup(self.cluster.stop)
         self.cli = Cli(self.cluster.addresses())
+        if killed_first:
+            self.kill_during_the_first_start()
         self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
 
@@ -81,13 +82,18 @@ class ReleasedBucketTest(FingerprintTest):
     def check_folders(self) -> None:
         self.unpack("cluster")
         self.start(nodes=3)
-        self.assertEqual(feature_level(self.cluster), self.level)
+        self.assertEqual(feature_level(self.cluster), FLOOR_LEVEL)
         self.assertEqual(self.fingerprint(), self.expected)
-        if self.level < NEWEST_LEVEL:
-            self.wait_for_upgrade(self.level)
+        if FLOOR_LEVEL < NEWEST_LEVEL:
+            self.wait_for_upgrade()
             self.do("cluster", "finalize-upgrade")
         self.do("transaction", "abort", "left-open", "--yes")  # an erasure waits for it
         self.check_after_an_erasure_and_a_crash()
+
+    def check_folders_after_kills(self) -> None:
+        self.unpack("cluster")
+        self.start(nodes=3, killed_first=True)
+        self.assertEqual(self.fingerprint(), self.expected)
 
     def check_restore(self) -> list[str]:
         """Returns the plan's warnings about torn transactions."""
@@ -102,10 +108,12 @@ class ReleasedBucketTest(FingerprintTest):
 
 class Level13DataTest(ReleasedBucketTest):
     data = DATA / "2c728e0"
-    level = 13
 
     def test_the_folders_open_and_continue_their_backup(self) -> None:
         self.check_folders()
+
+    def test_the_folders_open_after_kills_during_the_first_start(self) -> None:
+        self.check_folders_after_kills()
 
     def test_the_bucket_alone_restores(self) -> None:
         tears = self.check_restore()
@@ -114,7 +122,6 @@ class Level13DataTest(ReleasedBucketTest):
 
 class Level15DataTest(ReleasedBucketTest):
     data = DATA / "a23fb6e"
-    level = 15
 
     def fingerprint(self) -> list[str]:
         produced = self.cluster.attempt("produce", "standby", "--value", "refused")
@@ -136,6 +143,9 @@ class Level15DataTest(ReleasedBucketTest):
         self.check_folders()
         self.check_promoted_topics_take_records()
 
+    def test_the_folders_open_after_kills_during_the_first_start(self) -> None:
+        self.check_folders_after_kills()
+
     def test_the_bucket_alone_restores(self) -> None:
         tears = self.check_restore()
         # The topic `gone` is in the trash, which expires by the date.
@@ -145,7 +155,6 @@ class Level15DataTest(ReleasedBucketTest):
 
 class Level16DataTest(Level15DataTest):
     data = DATA / "2736f31"
-    level = 16
     is_restored = False
 
     def fingerprint(self) -> list[str]:
@@ -164,7 +173,6 @@ class Level16DataTest(Level15DataTest):
 
 class Level17DataTest(Level16DataTest):
     data = DATA / "bd2a845"
-    level = 17
 
     def fingerprint(self) -> list[str]:
         lines = [*super().fingerprint(), f"forked {digest(self.cluster.do('consume', 'forked').encode())}"]

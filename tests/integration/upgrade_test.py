@@ -1,6 +1,6 @@
 """Upgrades. The data folders that each release wrote are read in full. Where JANGADA_RELEASED names a folder with the
-two programs of a release, three nodes are also upgraded one by one under load, taken back and upgraded again, and a
-released node and a new one replicate over TLS. Transactions are refused until an upgrade is finalized.
+two programs of the last release, three nodes are also upgraded one by one under load, taken back and upgraded again, and a
+released node and a new one replicate over TLS.
 
 `released/COMMIT` holds the folders of three nodes of that release, and what the release reported of them.
 
@@ -28,17 +28,25 @@ import subprocess
 import sys
 import tempfile
 import unittest
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 from tests.fixture.closed_cluster import ClosedCluster
-from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, TRANSACTIONS_LEVEL, feature_level, skip_for_old_release
+from tests.fixture.local_cluster import Node
+from tests.fixture.releases import FLOOR_LEVEL, NEWEST_LEVEL, RELEASED, SKIP_REASON, feature_level
 from tests.integration.cli_harness import Cli, harness
 
 DATA = pathlib.Path(__file__).with_name("released")
 AGELESS = ["groups.offsets_retention_minutes=52560000"]  # the longest that a node accepts: a hundred years
+NEVER = "cluster.finalize_upgrade_after_minutes=never"
 PATIENCE = "60s"
 RATE = 300  # records a second, of each producer
 PARTITIONS = 3
+
+
+def recorded_level(node: Node) -> int:
+    """In `meta`, whose version 1 has no level and whose version 2 ends with it."""
+    meta = (node.data / "meta").read_bytes()
+    return int.from_bytes(meta[-4:]) if int.from_bytes(meta[12:16]) == 2 else 0
 
 
 class UpgradeTest(unittest.TestCase):
@@ -63,23 +71,44 @@ class UpgradeTest(unittest.TestCase):
                                "-o", "beginning", "-e", "-q", "-Z", "-f", r"%o %T %k %h %S %s\n",
                                "-Xfetch.wait.max.ms=10", *options], stdout=subprocess.PIPE, timeout=60, check=True).stdout
 
-    def nodes_with_segments(self, holding: bytes = b"") -> int:
-        """How many nodes write store format 2."""
+    def nodes_with_segments(self, holding: bytes) -> int:
         return sum(any(holding in path.read_bytes() for path in node.data.glob("log/db/segments/*.seg"))
                    for node in self.cluster.members.values())
+
+    def change(self, node: int, programs: pathlib.Path) -> None:
+        self.cluster.restart(node, programs)
+        self.do("wait", "--caught-up", "--timeout", PATIENCE)
 
     def refused_upgrade(self, sentence: str) -> None:
         ran = self.cli.run("cluster", "finalize-upgrade")
         self.assertEqual(ran.code, 5, ran)
         self.assertIn(sentence, ran.err)
 
-    def check_transactions_are_refused(self, topic: str) -> None:
-        """At once, by every node: a command that retried would outlast the patience of `run`."""
-        for node in self.cluster.members:
-            ran = Cli(self.cluster.address(node)).run("produce", topic, "--transaction", "--value", "refused",
-                                                      "--timeout", "10m")
-            self.assertEqual(ran.code, 5, ran)
-            self.assertIn("finalize-upgrade", ran.err)
+    def kill_during_the_first_start(self) -> None:
+        """Once a node has recorded the floor, once it has opened its store, and once the controller has a leader."""
+        nodes = self.cluster.members.values()
+
+        def start() -> dict[int, int]:
+            ends = {node.number: node.log.stat().st_size if node.log.exists() else 0 for node in nodes}
+            self.cluster.start(wait=False)
+            return ends
+
+        def kill_each_when(condition: Callable[[Node], bool], what: str) -> None:
+            def all_are_killed() -> bool:
+                for node in nodes:
+                    if node.runs() and condition(node):
+                        self.cluster.kill(node.number)
+                return not any(node.runs() for node in nodes)
+            harness.wait_until(all_are_killed, 90, what, pause_seconds=0.001)
+
+        def has_logged(node: Node, words: bytes) -> bool:
+            return words in node.log.read_bytes()[ends[node.number]:]
+        ends = start()
+        kill_each_when(lambda node: recorded_level(node) == FLOOR_LEVEL, "the floor in each data directory")
+        ends = start()
+        kill_each_when(lambda node: has_logged(node, b"divides its partitions"), "each node to open its store")
+        ends = start()
+        kill_each_when(lambda _: any(has_logged(node, b"leading=true") for node in nodes), "the controller's leader")
 
     def check_transactions_run(self, topic: str) -> None:
         """In partitions that the released program wrote."""
@@ -94,11 +123,11 @@ class UpgradeTest(unittest.TestCase):
         harness.wait_until(lambda: not self.json("transaction", "list")["transactions"], 90, "both transactions to end")
         self.assertEqual(sorted(self.do("consume", topic).splitlines()), sorted(before + committed))
 
-    def wait_for_upgrade(self, from_level: int) -> None:
+    def wait_for_upgrade(self) -> None:
         """Until nothing is in the way of finalizing it."""
         def waits() -> bool:
             status = self.json("cluster", "status")
-            self.assertEqual(status["feature_level"], from_level)
+            self.assertEqual(status["feature_level"], FLOOR_LEVEL)
             return "upgrade" in status and status["upgrade"]["hindrance"] is None
         harness.wait_until(waits, 90, "an upgrade that can be finalized")
 
@@ -115,7 +144,6 @@ class ReleasedDataTest(UpgradeTest):
         self.cluster = harness.Cluster(self.folder, settings=AGELESS)
         self.addCleanup(self.cluster.stop)
         self.cli = Cli(self.cluster.addresses())
-        self.start()
 
     def start(self) -> None:
         self.cluster.start()
@@ -138,9 +166,6 @@ class Format1DataTest(ReleasedDataTest):
             found[topic] = hashlib.sha256(b"".join(lines)).hexdigest()
         return found
 
-    def meta_versions(self) -> set[int]:
-        return {int.from_bytes((node.data / "meta").read_bytes()[12:16]) for node in self.cluster.members.values()}
-
     def expected(self, name: str) -> Any:
         return json.loads((self.data / f"{name}.json").read_text())
 
@@ -160,22 +185,29 @@ class Format1DataTest(ReleasedDataTest):
         for key in ("partition", "state", "desired_replicas", "voters", "caught_up", "start", "end"):
             self.assertEqual([one[key] for one in now["partitions"]], [one[key] for one in then["partitions"]], key)
 
+    def expected_digests(self) -> dict[str, str]:
+        return {line.split()[1]: line.split()[0] for line in (self.data / "records.sha256").read_text().splitlines()}
+
+    def test_everything_is_there_after_kills_during_the_first_start(self) -> None:
+        self.kill_during_the_first_start()
+        self.start()
+        self.assertEqual(self.digests(), self.expected_digests())
+        self.check_topics()
+        self.check_groups()
+
     def test_everything_is_there_before_and_after_it_is_finalized(self) -> None:
-        expected = dict(reversed(line.split()) for line in (self.data / "records.sha256").read_text().splitlines())
+        self.start()
+        expected = self.expected_digests()
         self.assertEqual(self.digests(), expected)
         self.check_topics()
         self.check_groups()
-        self.wait_for_upgrade(from_level=1)
-        self.assertEqual(self.json("topic", "trash"), {"topics": [], "retention_ms": 0})
-        self.assertEqual(self.meta_versions(), {1})
-        self.assertEqual(self.nodes_with_segments(), 0)
-        self.assertIn(f"feature level {NEWEST_LEVEL}\n", self.do("cluster", "finalize-upgrade"))
-        harness.wait_until(lambda: self.meta_versions() == {2}, 90, "folders that older programs refuse")
+        self.wait_for_upgrade()
         value = "written once " * 1000
         self.do("topic", "create", "new", "--partitions", "1", "--replicas", "3")
         self.do("produce", "new", "--value", value)
         harness.wait_until(lambda: self.nodes_with_segments(value.encode()) == 3, 90, "the record in a segment of each node")
         self.assertEqual(self.digests(), expected)
+        self.assertIn(f"feature level {NEWEST_LEVEL}\n", self.do("cluster", "finalize-upgrade"))
         self.cluster.kill(1, 2, 3)
         self.start()
         self.assertEqual(self.json("cluster", "status")["feature_level"], NEWEST_LEVEL)
@@ -205,11 +237,17 @@ class Format2DataTest(ReleasedDataTest):
                 f"config {options['kafka.default_partitions']}",
                 f"policy {json.dumps(self.json('topic', 'describe', 'state')['configs']['cleanup.policy'])}"]
 
+    def test_everything_is_there_after_kills_during_the_first_start(self) -> None:
+        self.kill_during_the_first_start()
+        self.start()
+        self.assertEqual(self.fingerprint(), (self.data / "fingerprint.txt").read_text().splitlines())
+        self.assertTrue(self.json("topic", "describe", "state")["awaits_compaction"])
+
     def test_everything_is_there_before_and_after_new_writes_and_a_crash(self) -> None:
+        self.start()
         expected = (self.data / "fingerprint.txt").read_text().splitlines()
         self.assertEqual(self.fingerprint(), expected)
-        self.assertEqual(feature_level(self.cluster), 6)
-        self.check_transactions_are_refused("solo")
+        self.wait_for_upgrade()
         self.do("cluster", "finalize-upgrade")
         self.do("topic", "create", "new", "--partitions", "1", "--replicas", "3")
         self.do("produce", "new", "--value", "after the upgrade")
@@ -228,8 +266,7 @@ class Format2DataTest(ReleasedDataTest):
         def is_mentioned() -> bool:
             causes = json.loads(self.cli.run("status", "-o", "json").out)["causes"]
             return any(cause["kind"] == "compaction_not_started" for cause in causes)
-        self.assertIn("finalize-upgrade", self.cli.run("topic", "compact", "state", "--yes").err)
-        self.do("cluster", "finalize-upgrade")
+        self.start()
         # With these a topic that compacts would do so at once, as `witness` shows.
         eager = ("--set", "cleanup.policy=compact", "--set", "max.compaction.lag.ms=1", "--set", "segment.ms=1")
         self.do("topic", "alter", "state", *eager)
@@ -287,10 +324,31 @@ class FingerprintTest(UpgradeTest):
 class Format5DataTest(FingerprintTest, ReleasedDataTest):
     data = DATA / "756f17e"
 
+    def test_everything_is_there_after_kills_during_the_first_start(self) -> None:
+        self.kill_during_the_first_start()
+        self.start()
+        self.assertEqual(self.fingerprint(), (self.data / "fingerprint.txt").read_text().splitlines())
+
+    @unittest.skipUnless(RELEASED, SKIP_REASON)
+    def test_nodes_of_the_last_release_that_never_finalized_are_upgraded_and_taken_back(self) -> None:
+        expected = (self.data / "fingerprint.txt").read_text().splitlines()
+        self.cluster.settings = [*self.cluster.settings, NEVER]
+        self.cluster.start(programs=RELEASED)
+        self.do("wait", "--caught-up", "--timeout", PATIENCE)
+        self.assertEqual(feature_level(self.cluster), 10)
+        for programs in (harness.BIN, RELEASED):
+            for node in (1, 2, 3):
+                self.change(node, programs)
+                self.do("produce", "new", "--create", "--value", "written")
+            self.assertEqual(feature_level(self.cluster), FLOOR_LEVEL)
+            self.assertEqual(self.fingerprint(), expected)
+        self.assertEqual(self.do("consume", "new"), "written\n" * 6)
+
     def test_everything_is_there_before_and_after_it_is_finalized_compacted_and_crashed(self) -> None:
+        self.start()
         expected = (self.data / "fingerprint.txt").read_text().splitlines()
         self.assertEqual(self.fingerprint(), expected)
-        self.wait_for_upgrade(from_level=10)
+        self.wait_for_upgrade()
         self.do("cluster", "finalize-upgrade")
         self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE, "--yes")
         self.cluster.kill(1, 2, 3)
@@ -300,6 +358,7 @@ class Format5DataTest(FingerprintTest, ReleasedDataTest):
 
     def test_its_open_transaction_holds_readers_back_until_it_is_aborted(self) -> None:
         """A transaction's timeout begins anew with each coordinator, so this one is open on any date."""
+        self.start()
         (partition,) = self.json("topic", "describe", "open")["partitions"]
         before = self.do("consume", "open", "--until", str(partition["holding_transaction"]["last_stable_offset"]))
         self.do("produce", "open", "--value", "behind it")
@@ -309,17 +368,6 @@ class Format5DataTest(FingerprintTest, ReleasedDataTest):
         self.do("transaction", "abort", "left-open", "--yes")
         harness.wait_until(lambda: self.do("consume", "open") == before + "behind it\n", 90, "readers to go on")
         self.check_transactions_run("transfers")
-
-
-class NewClusterTest(UpgradeTest):
-    def test_its_first_record_is_written_in_the_newest_store_format(self) -> None:
-        self.cluster = harness.Cluster(self.folder, nodes=1)
-        self.addCleanup(self.cluster.stop)
-        self.cluster.start()
-        self.cli = Cli(self.cluster.addresses())
-        self.do("topic", "create", "first")
-        self.do("produce", "first", "--value", "the first record")
-        self.assertEqual(self.nodes_with_segments(b"the first record"), 1)
 
 
 def numbered(name: str) -> Iterator[tuple[bytes, bytes]]:
@@ -340,13 +388,7 @@ class RollingUpgradeTest(UpgradeTest):
         for topic in ("load", "transfers"):
             self.do("topic", "create", topic, "--partitions", str(PARTITIONS), "--replicas", "3")
         self.do("produce", "transfers", "--value", "before the upgrade")
-        # A new cluster raises its level a moment after it is founded. The oldest release lacks this call.
-        self.cli.run("cluster", "finalize-upgrade")
-        self.old_level = feature_level(self.cluster)
-
-    def change(self, node: int, programs: pathlib.Path) -> None:
-        self.cluster.restart(node, programs)
-        self.do("wait", "--caught-up", "--timeout", PATIENCE)
+        self.assertEqual(feature_level(self.cluster), FLOOR_LEVEL)
 
     def change_something(self, name: str) -> None:
         """Whatever runs, the records of such changes must be known to all."""
@@ -358,26 +400,18 @@ class RollingUpgradeTest(UpgradeTest):
         self.do("topic", "create", name)
         self.do("topic", "delete", name, "--yes", "--purge")
 
-    def check_features_wait_for_finalizing(self) -> None:
-        """At feature level 1 there are no cluster options and no trash."""
-        cli = Cli(self.cluster.address(1))
-        self.assertIn("needs feature level 3", cli.run("config", "set", "log.level=warn").err)
-        self.do("topic", "create", "gone")
-        self.assertIn("deleted topic gone permanently", cli.run("topic", "delete", "gone", "--yes").out)
-        self.assertNotIn("finalize-upgrade", cli.run("topic", "undelete", "gone").err, "it would not help")
-
     def check_old_program_is_refused(self) -> None:
-        """A program of feature level 1 refuses the folder before it opens the log: after a clean stop, and after a kill."""
-        with self.assertRaisesRegex(RuntimeError, "meta has format version 2"):
+        """It refuses the folder before it opens the log: after a clean stop, and after a kill."""
+        with self.assertRaisesRegex(RuntimeError, f"uses feature level {NEWEST_LEVEL}"):
             self.cluster.restart(2, self.old)
         self.change(2, self.new)
         self.cluster.kill(3)
-        with self.assertRaisesRegex(RuntimeError, "meta has format version 2"):
+        with self.assertRaisesRegex(RuntimeError, f"uses feature level {NEWEST_LEVEL}"):
             self.cluster.restart(3, self.old)
         self.change(3, self.new)
 
     def test_nodes_are_upgraded_taken_back_and_upgraded_for_good(self) -> None:
-        level_rises = self.old_level < NEWEST_LEVEL
+        level_rises = FLOOR_LEVEL < NEWEST_LEVEL
         producers = [harness.Producer(self.cluster, "load", numbered(name), RATE, self.folder / "load", name,
                                       programs=programs)
                      for name, programs in (("old", self.old), ("new", self.new))]
@@ -389,25 +423,22 @@ class RollingUpgradeTest(UpgradeTest):
                 self.refused_upgrade("node 3 still runs an older program")
             if not level_rises:  # finalizing changes nothing then, and the way back stays open
                 self.assertNotIn("upgrade", self.json("cluster", "status"))
-                self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": self.old_level})
+                self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": FLOOR_LEVEL})
             self.change_something(f"up-{node}")
-            if self.old_level < TRANSACTIONS_LEVEL:
-                self.check_transactions_are_refused("load")
-            if self.old_level == 1:
-                self.check_features_wait_for_finalizing()
         if level_rises:
-            self.wait_for_upgrade(self.old_level)
+            self.wait_for_upgrade()
         for node in (3, 1, 2):
             self.change(node, self.old)
             self.change_something(f"back-{node}")
         for node in (2, 3, 1):
             self.change(node, self.new)
         if level_rises:
-            self.wait_for_upgrade(self.old_level)
+            self.wait_for_upgrade()
         self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": NEWEST_LEVEL})
         self.assertNotIn("upgrade", self.json("cluster", "status"))
-        harness.wait_until(lambda: self.nodes_with_segments() == 3, 90, "store format 2 on each node")
-        if self.old_level == 1:
+        if level_rises:
+            harness.wait_until(lambda: {recorded_level(node) for node in self.cluster.members.values()} == {NEWEST_LEVEL},
+                               90, "each node to record the level")
             self.check_old_program_is_refused()
         self.change_something("after")
         self.check_transactions_run("transfers")
@@ -426,8 +457,6 @@ class MixedTlsTest(UpgradeTest):
 
     def setUp(self) -> None:
         super().setUp()
-        if "\n  tls.dir (" not in subprocess.check_output([RELEASED / "jangada-server", "--help"], text=True, timeout=60):
-            skip_for_old_release("TLS")
         self.cluster = ClosedCluster(self.folder, nodes=2, settings=["groups.partitions=1"])
         self.addCleanup(self.cluster.stop)
         self.cluster.start(programs=RELEASED)

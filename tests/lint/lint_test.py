@@ -1,6 +1,7 @@
 """The rules over the whole tree, and for each rule a file that breaks it: a rule that cannot fail is none."""
 
 import pathlib
+import re
 import unittest
 
 from tests.lint import rules
@@ -8,6 +9,11 @@ from tests.lint import rules
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 GOOD = "// A file.\n#pragma once\n"
+LEVELS = "server/cluster/feature_level.h"
+READERS_OF_OLD_LEVELS = {
+    "kCompactionFeatureLevel": ["server/controller/apply_record.cc"],
+    "kStampsFeatureLevel": ["server/backup/restore/plan_losses.cc", "server/backup/restore/restore_requests.cc"],
+}
 
 
 class TreeTest(unittest.TestCase):
@@ -16,6 +22,20 @@ class TreeTest(unittest.TestCase):
         self.assertGreater(len(files), 30)
         findings = [finding for path, text in files for finding in rules.check_file(path, text)]
         self.assertEqual(findings, [], "\n" + "\n".join(findings))
+
+    def test_no_gate_is_at_or_below_the_floor(self):
+        """Every node knows the floor, so only the code that reads stored data may compare with a lower level."""
+        product = {path: rules.strip_comments_and_strings(text) for path, text in rules.source_files(ROOT)
+                   if path.endswith(rules.CODE) and rules.under(path, rules.OURS)}
+        levels = {name: int(level) for name, level in re.findall(r"(k\w+FeatureLevel) = (\d+);", product[LEVELS])}
+        floor = levels.pop("kFloorFeatureLevel")
+        del levels["kFirstFeatureLevel"]
+        users = {name: [path for path, text in sorted(product.items()) if path != LEVELS and name in text]
+                 for name, level in levels.items() if level <= floor}
+        self.assertEqual(users, READERS_OF_OLD_LEVELS)
+        unnamed = re.compile(r"feature_level(\(\))?\s*([<>]=?|[=!]=)\s*([1-9]|k(?!\w+FeatureLevel))")
+        self.assertEqual([path for path, text in product.items() if unnamed.search(text)], [],
+                         f"name the level in {LEVELS}")
 
     def test_long_files_on_the_list_are_still_long(self):
         for path in rules.LONG_FILES:

@@ -114,7 +114,7 @@ BANS = [
     (r"\.Trailing\(", "a Protobuf message, which can gain fields", OURS,
      # Released formats, which gain a last field only with a feature level.
      ["server/controller/requests.h", "server/replication/repair_messages.h", "server/cluster/queue_set.h",
-      "server/partition/queues/commands.h", "server/partition/queues/queue_states.cc"]),
+      "server/controller/bootstrap.h", "server/partition/queues/commands.h", "server/partition/queues/queue_states.cc"]),
     (r"\bstd::(recursive_|shared_|timed_)?mutex\b", "a post to the shard that owns the state",
      BELOW_LISTENERS, CROSS_THREAD),
     (r"\bnew\s+[A-Za-z_:<]", "std::make_unique", OURS, ["include/jangada/callback.h", "server/grpc/", "server/peer/", "client/"]),

@@ -17,7 +17,6 @@ from tests.fixture.abandon import collect_garbage_aside
 from tests.fixture.closed_cluster import CLOSED, ClosedCluster, Identity
 from tests.fixture.identity_provider import IdentityProvider
 from tests.fixture.local_cluster import BIN, wait_until
-from tests.fixture.releases import TOKENS_LEVEL, level_of
 from tests.lived_in.client_thread import PATIENCE, ClientThread
 from tests.lived_in.comparison import compare
 from tests.lived_in.connection import Connection
@@ -40,7 +39,6 @@ class LivedInCluster(ClosedCluster):
         super().__init__(nodes=nodes, settings=[*SETTINGS, *bucket_settings], security=security)
         self.bucket_settings = bucket_settings
         self.programs = programs
-        self.first_level = level_of(programs)  # the feature level at which the features are built
         self.provider = IdentityProvider(self.folder)
         self.history = History()
         self.application = Identity()  # as whom new clients connect
@@ -84,7 +82,7 @@ class LivedInCluster(ClosedCluster):
 
     @property
     def trusts_provider(self) -> bool:
-        return self.security is not None and self.first_level >= TOKENS_LEVEL
+        return self.security is not None
 
     @property
     def has_lost_records(self) -> bool:

@@ -67,10 +67,9 @@ class ProcedureCase(unittest.TestCase):
             faulthandler.cancel_dump_traceback_later()
 
 
-def restart(cluster: LivedInCluster, node: int, programs: pathlib.Path | None = None, drain: bool = True) -> None:
+def restart(cluster: LivedInCluster, node: int, programs: pathlib.Path | None = None) -> None:
     """One turn of a rolling restart. The producers must get on while the node is down."""
-    if drain:
-        cluster.do("node", "drain", str(node))
+    cluster.do("node", "drain", str(node))
     cluster.stop(node)
     cluster.await_progress()
     cluster.start(node, programs=programs)

@@ -12,7 +12,6 @@ import jangada
 from jangada.v1 import common_pb2, log_pb2, log_pb2_grpc
 
 from tests.fixture.local_cluster import Cluster
-from tests.fixture.releases import APPEND_AT_LEVEL, RELEASED, SKIP_REASON, level_of
 from tests.mirror.mirroring import PATIENCE
 
 WRITERS = 8
@@ -83,17 +82,3 @@ class AppendAtTest(unittest.TestCase):
             async with jangada.aio.Client(self.cluster.addresses(), timeout=PATIENCE) as client:
                 return await asyncio.gather(*(client.append_at(self.topic, 0, 0, [jangada.Message("x")]) for _ in "ab"))
         self.assertEqual(sorted(asyncio.run(race())), [(False, 1), (True, 1)])
-
-    @unittest.skipUnless(RELEASED, SKIP_REASON)
-    def test_a_released_node_never_appends_at_a_wrong_offset(self):
-        has_the_call = level_of(RELEASED) >= APPEND_AT_LEVEL
-        with Cluster(nodes=1, programs=RELEASED) as old, jangada.Client(old.addresses(), timeout=PATIENCE) as client:
-            client.create_topic(self.topic)
-            if has_the_call:
-                self.assertEqual(client.append_at(self.topic, 0, 5, [jangada.Message("wrong")]), (False, 0))
-                self.assertEqual(client.append_at(self.topic, 0, 0, [jangada.Message("right")]), (True, 1))
-                self.assertEqual([record.value for record in client.consume(self.topic)], [b"right"])
-            else:
-                with self.assertRaisesRegex(jangada.JangadaError, "older program"):
-                    client.append_at(self.topic, 0, 5, [jangada.Message("wrong")])
-                self.assertEqual(list(client.consume(self.topic)), [])

@@ -6,7 +6,6 @@ import json
 import pathlib
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
@@ -15,7 +14,7 @@ from jangada.v1 import log_pb2, log_pb2_grpc
 
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.identity_provider import IdentityProvider
-from tests.fixture.local_cluster import BIN, ROOT, wait_until
+from tests.fixture.local_cluster import BIN, wait_until
 from tests.oidc.token_clients import PATIENCE, KafkaConnection, Stream, open_channel, outcome
 
 ALICE = "User:oidc:alice"
@@ -139,21 +138,6 @@ class KeysTest(unittest.TestCase):
         self.assertEqual(self.provider.requests.total(), 0)
         ran = self.cluster.run_as(self.cluster.admin, "acl", "allow", "Group:ops", "--cluster", "--operation", "all")
         self.assertIn("or Group:oidc:NAME", ran.stderr)
-
-    def test_tokens_are_refused_until_the_upgrade_is_finalized(self):
-        self.cluster = ClosedCluster(self.folder, settings=self.provider.settings())
-        released = ROOT / "tests" / "integration" / "released" / "756f17e" / "cluster.tar.xz"
-        subprocess.run([sys.executable, "-W", "ignore", "-m", "tarfile", "-e", released, self.folder], check=True)
-        self.addCleanup(self.cluster.stop)
-        self.cluster.start()
-        token = self.provider.token("alice")
-        wait_until(lambda: not self.outcome(token).startswith("UNAVAILABLE"), PATIENCE, "the node to load its users")
-        self.assertRegex(self.outcome(token), "^FAILED_PRECONDITION: .*finalize-upgrade")
-        self.assertIn("finalize-upgrade", self.kafka().log_in(token))
-        self.await_status("oidc.* need a finalized upgrade")
-        wait_until(lambda: self.cluster.run_as(self.cluster.admin, "cluster", "finalize-upgrade").returncode == 0,
-                   PATIENCE, "the upgrade to be finalized")
-        wait_until(lambda: self.outcome(token) == ALICE, PATIENCE, "the token to be accepted")
 
     def test_mistakes_in_the_options_are_named(self):
         good = [f"data_dir={self.folder}/data", *self.cluster.settings_of(1)]

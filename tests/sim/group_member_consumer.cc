@@ -118,7 +118,6 @@ void GroupMember::ConsumerHeartbeat() {
 void GroupMember::OnConsumerHeartbeat(const ConsumerGroupHeartbeatResponse& response) {
   switch (response.error_code) {
     case Code::kNone: break;
-    case Code::kUnsupportedVersion:  // until the upgrade is finalized
     case Code::kUnreleasedInstanceId: return Later();
     case Code::kFencedMemberEpoch: NoteRefusedEpoch("a heartbeat"); return JoinAgain();
     case Code::kUnknownMemberId:

@@ -15,7 +15,6 @@
 #include "storage/record_batch/record_batch.h"
 #include "storage/rocks/db/rows.h"
 #include "tests/sim/choice.h"
-#include "tests/sim/finalization.h"
 #include "tests/sim/last_copy_writer.h"
 #include "tests/sim/rot.h"
 
@@ -143,7 +142,6 @@ Status LastCopyRun::Fill() {
     cluster_.node(id).clock().Synchronize();
     cluster_.node(id).Start();
   }
-  FinalizeUpgrade(cluster_, Random(random_.Next()));
   writer_.RunUntil(kRepairUs, [this] {
     return cluster_.Metadata()->feature_level == server::kNewestFeatureLevel;
   });

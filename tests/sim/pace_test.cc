@@ -8,7 +8,6 @@
 #include "storage/record_batch/record_batch.h"
 #include "tests/seeds.h"
 #include "tests/sim/default_nodes.h"
-#include "tests/sim/finalization.h"
 #include "tests/sim/last_copy_writer.h"
 
 namespace jangada::sim {
@@ -45,7 +44,6 @@ class PaceTest : public testing::Test, public Judge {
       cluster_.node(id).disk().UseRealSizes();
       cluster_.node(id).Start();
     }
-    FinalizeUpgrade(cluster_, Random(TestSeed(1)));
     ASSERT_TRUE(driver_.RunUntil(60 * kSecond, [this] {
       return cluster_.Metadata()->feature_level == server::kNewestFeatureLevel;
     }));

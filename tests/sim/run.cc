@@ -16,7 +16,6 @@
 #include "tests/sim/compaction_workload.h"
 #include "tests/sim/dead_nodes.h"
 #include "tests/sim/durations.h"
-#include "tests/sim/finalization.h"
 #include "tests/sim/group_workload.h"
 #include "tests/sim/leader_prober.h"
 #include "tests/sim/metadata_client.h"
@@ -229,7 +228,6 @@ bool SimRun::Safety() {
   queues_.Start();
   mirror_.Start();
   backup_.Start();
-  if (swarm_.NeedsNewestLevel()) FinalizeUpgrade(cluster_, world_.Stream(0x66696e616c));
   prober_.emplace(clients_, cluster_, partitions);
   prober_->Start();
   nemesis_.Start(options_.without);

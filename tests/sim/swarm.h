@@ -270,11 +270,6 @@ struct Swarm {
   OutagePlan outage;
 
   bool HasTrueClocks() const { return compaction.IsOn() || queues.IsOn() || bucket.is_on; }
-  /// Whether its clients need more than the feature level at which a cluster may be left.
-  bool NeedsNewestLevel() const {
-    return transactions.IsOn() || HasTrueClocks() || mirrors || outage.is_on ||
-           group_protocols != GroupProtocols::kClassic;
-  }
   bool HasTransactions() const {
     return transactions.IsOn() || compaction.transactional_writers > 0 || !bucket.chain.empty();
   }

@@ -17,7 +17,7 @@ def lag_behind(nodes: Nodes, positions: Mapping[TopicPartition, int | None],
     lags = {}
     for where, first in firsts.items():
         end = ends[where].offset
-        if isolation == "read_committed" and ends[where].HasField("records_end_offset"):
+        if isolation == "read_committed":
             end = min(end, ends[where].records_end_offset)  # markers and aborted records at the end are no lag
         lags[where] = max(end - max(positions[where] or 0, first.offset), 0)
     return lags

@@ -171,11 +171,10 @@ void CommitNotes::Write(ShardReplicas& host, const Request& request, ShardCommit
   ForEachLedLog(host, [&](GroupId, Replica&, const auto& log) { pending_bytes += log.bytes(); });
   const double reported_share =
       static_cast<double>(request.report_bytes) / static_cast<double>(pending_bytes);
-  const bool has_stamps = request.metadata.feature_level >= kStampsFeatureLevel;
   std::map<GroupId, Noted> before = std::exchange(noted_, {});
   ForEachLedLog(host, [&](GroupId group, Replica& replica, const auto& log) {
     commits->watermark.Merge(log.watermark());
-    if (has_stamps && log.unstamped_ms() <= request.date_ms + ClusterClock::kFarMs) {
+    if (log.unstamped_ms() <= request.date_ms + ClusterClock::kFarMs) {
       commits->watermark.Merge({.forced_ms = log.unstamped_ms()});
     }
     const groups::Coordinator* offsets = host.FindCoordinator(group);

@@ -107,10 +107,7 @@ void WatermarkKeeper::OnLeaderChanged() {
 
 void WatermarkKeeper::Poll() {
   const ClusterMetadataPtr metadata = context_.metadata.Get();
-  if (round_.is_set() || metadata->feature_level < kStampsFeatureLevel ||
-      metadata->FindTopic(kTransactionsTopic) == nullptr) {
-    return;
-  }
+  if (round_.is_set() || metadata->FindTopic(kTransactionsTopic) == nullptr) return;
   Steps<v1::bucket::WatermarkRequest>()
       .Then(std::bind_front(&WatermarkKeeper::Judge, this))
       .Then(std::bind_front(&WatermarkKeeper::Publish, this))

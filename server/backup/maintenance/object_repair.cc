@@ -51,10 +51,7 @@ void ObjectRepair::OnChecked(const v1::Verification& check) {
   bucket::NoteTrouble({ErrorCode::kDataCorrupt, finding_});
   if (!std::ranges::includes(before, suspects_)) backoff_.Reset();
   check_at_us_ = context_.executor.NowUs() + backoff_.NextUs();
-  if (context_.bucket.ownership() != bucket::Ownership::kOwner ||
-      context_.metadata.Get()->feature_level < kBucketRepairFeatureLevel) {
-    return;
-  }
+  if (context_.bucket.ownership() != bucket::Ownership::kOwner) return;
   // A node that misses it is asked again after the next check.
   context_.call_nodes({kRepairMethod, Bytes(RequestOf(check).SerializeAsString())},
                       [](const std::vector<NodeAnswer>&) {});

@@ -220,25 +220,15 @@ void ClaimForRestore(const Context& context, BucketProbe& probe,
       .Run(std::move(done));
 }
 
-/// A new cluster raises its level a moment after it has become ready, so clients try again.
-Status CheckLevelOfEmptyCluster(uint32_t needed, uint32_t present) {
-  if (present >= needed) return {};
-  return Error{ErrorCode::kUnavailable, NeedsFeatureLevel(needed, present).message};
-}
-
-Status CheckClusterMayRestore(const ClusterMetadata& metadata) {
-  TRY(CheckMayRestore(metadata));
-  return CheckLevelOfEmptyCluster(kBucketFeatureLevel, metadata.feature_level);
-}
-
 /// Completes `change` with what the restore point says, if that is still what the plan counted on.
 Status AddPoint(const RestorePoint& point, const v1::ApplyRestoreRequest& request,
                 uint32_t feature_level, BackupChange* change) {
   const bool has_stamps =
       point.image.feature_level >= kStampsFeatureLevel || point.transactions.are_used();
-  if (has_stamps) TRY(CheckLevelOfEmptyCluster(kStampsFeatureLevel, feature_level));
   // Every node decodes the image, so all must know its level.
-  TRY(CheckLevelOfEmptyCluster(point.image.feature_level, feature_level));
+  if (point.image.feature_level > feature_level) {
+    return NeedsFeatureLevel(point.image.feature_level, feature_level);
+  }
   // A sweep has taken a part of it.
   if (point.complete_ms < request.plan().complete_ms() ||
       (request.plan().goes_back() && !point.reaches_floor)) {
@@ -264,7 +254,7 @@ void PrepareRestore(const Context& context, BucketProbe& probe,
   const v1::RestorePlan& plan = request.plan();
   const PointQuery query{change.state.id, plan.generation(), plan.until_ms(), plan.positions_ms()};
   Steps<PointPtr>()
-      .Then([&context](PointPtr&) { return CheckClusterMayRestore(*context.metadata.Get()); })
+      .Then([&context](PointPtr&) { return CheckMayRestore(*context.metadata.Get()); })
       .Then([&context, query](PointPtr& point, const Next& next) {
         LoadPoint(context, query, next.Into(point));
       })

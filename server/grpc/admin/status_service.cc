@@ -88,8 +88,8 @@ void HideFrom(const Admission& admission, diagnosis::Evidence& evidence) {
 }
 
 void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& probe) {
-  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED || DetailFrom(status)) {
-    probe.reach = v1::REACH_ANSWERED;  // by an older program, or one that wants a certificate
+  if (DetailFrom(status)) {
+    probe.reach = v1::REACH_ANSWERED;  // by a node that wants a certificate
   } else if (!status.ok()) {
     probe.reach = diagnosis::ReachOfFailure(status.error_message());
     probe.was_cut_short =

@@ -24,7 +24,7 @@ Result<std::optional<Uuid>> CheckedId(const std::string& name, const std::string
 
 /// Nothing is written to a deleted topic, so one answer of its leader decides.
 bool IsLaggingInTrash(const TopicPartition& name, const Result<PartitionView>& view) {
-  if (!view.ok()) return !IsUnknownToLeader(name, view.error());
+  if (!view.ok()) return !WasPurged(name, view.error());
   return view->reassigning || !std::ranges::all_of(view->replicas, &ReplicaView::caught_up);
 }
 

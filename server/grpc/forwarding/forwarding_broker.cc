@@ -368,12 +368,7 @@ void ForwardingBroker::ListTransactionsAt(NodeId node, const v1::ListTransaction
   const auto peer = Remote(node, scope);
   if (peer == nullptr) return done(Error{ErrorCode::kUnavailable, "The node has no address yet."});
   Forward<TransactionAsync, v1::ListTransactionsRequest, v1::ListTransactionsResponse>(
-      peer, peer->transactions.async(), &TransactionAsync::List, request, scope,
-      [done = std::move(done)](Result<v1::ListTransactionsResponse> listed) mutable {
-        const bool is_older = !listed.ok() && listed.error().code == ErrorCode::kUnsupportedVersion;
-        if (is_older) return done(v1::ListTransactionsResponse());
-        done(std::move(listed));
-      });
+      peer, peer->transactions.async(), &TransactionAsync::List, request, scope, std::move(done));
 }
 
 }  // namespace jangada::server::grpc_api

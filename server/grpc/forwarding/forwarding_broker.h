@@ -66,7 +66,6 @@ class ForwardingBroker {
   /// poll ends as soon as the scope is cancelled.
   void Fetch(FetchRequest request, v1::Isolation isolation, const CallScope& scope,
              Callback<Result<FetchResult>> done);
-  /// The last stable offset and the records' end are -1 where an older leader does not tell them.
   void ListOffset(const TopicPartition& where, int64_t timestamp_ms, v1::Isolation isolation,
                   const CallScope& scope, Callback<Result<ListedOffset>> done);
   /// Calls `answer` once for each partition, as its ends come. The partitions of another node share

@@ -11,7 +11,6 @@ inline Error ErrorOfHeartbeat(const QueueAssignment& refusal) {
   switch (refusal.error) {
     case GroupError::kInvalidGroupId:
     case GroupError::kInvalidRequest: return {ErrorCode::kInvalidArgument, refusal.message};
-    case GroupError::kNotEnabled: return {ErrorCode::kUnsupportedVersion, refusal.message};
     case GroupError::kGroupFull:
     case GroupError::kGroupNotFound: return {ErrorCode::kFailedPrecondition, refusal.message};
     default:

@@ -14,9 +14,7 @@ Result<FetchResult> FetchResultFrom(v1::FetchResponse response) {
   FetchResult result{.batches = {},
                      .high_watermark = response.high_watermark(),
                      .log_start_offset = response.log_start_offset(),
-                     .last_stable_offset = response.has_last_stable_offset()
-                                               ? response.last_stable_offset()
-                                               : response.high_watermark(),
+                     .last_stable_offset = response.last_stable_offset(),
                      .next_offset = response.next_offset(),
                      .topic_id = Uuid::Parse(response.topic_id()).value_or(Uuid())};
   for (auto& bytes : *response.mutable_batches()) {
@@ -42,7 +40,7 @@ void AppendAt(const std::shared_ptr<Peer>& leader, v1::ProduceRequest produce,
 }
 
 Result<ListedOffset> ListedFrom(const Result<v1::ListOffsetsResponse>& response, int queries,
-                                int index, int64_t timestamp_ms) {
+                                int index) {
   if (!response.ok()) return response.error();
   if (response->answers_size() != queries) {
     return Error{ErrorCode::kInternal,
@@ -50,17 +48,12 @@ Result<ListedOffset> ListedFrom(const Result<v1::ListOffsetsResponse>& response,
   }
   const auto& answer = response->answers(index);
   if (answer.has_error()) return ErrorFromDetail(answer.error());
-  // A leader that knows no transactions tells its high watermark only to those who ask for it.
-  const int64_t end = timestamp_ms == kLatestOffset ? answer.offset() : -1;
-  const int64_t start = timestamp_ms == kEarliestOffset ? answer.offset() : -1;
-  return ListedOffset{
-      .offset = answer.offset(),
-      .timestamp_ms = answer.timestamp_ms(),
-      .leader_epoch = answer.leader_epoch(),
-      .last_stable_offset = answer.has_last_stable_offset() ? answer.last_stable_offset() : end,
-      .records_end_offset = answer.has_records_end_offset() ? answer.records_end_offset() : end,
-      .deleted_records_end_offset =
-          answer.has_deleted_records_end_offset() ? answer.deleted_records_end_offset() : start};
+  return ListedOffset{.offset = answer.offset(),
+                      .timestamp_ms = answer.timestamp_ms(),
+                      .leader_epoch = answer.leader_epoch(),
+                      .last_stable_offset = answer.last_stable_offset(),
+                      .records_end_offset = answer.records_end_offset(),
+                      .deleted_records_end_offset = answer.deleted_records_end_offset()};
 }
 
 }  // namespace
@@ -132,8 +125,8 @@ void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where
   }
   Forward<LogAsync, v1::ListOffsetsRequest, v1::ListOffsetsResponse>(
       leader, leader->log.async(), &LogAsync::ListOffsets, std::move(forwarded), scope,
-      [timestamp_ms, done = std::move(done)](Result<v1::ListOffsetsResponse> response) mutable {
-        done(ListedFrom(response, /*queries=*/1, /*index=*/0, timestamp_ms));
+      [done = std::move(done)](Result<v1::ListOffsetsResponse> response) mutable {
+        done(ListedFrom(response, /*queries=*/1, /*index=*/0));
       });
 }
 
@@ -155,8 +148,8 @@ void ListEnds(const std::shared_ptr<Peer>& leader, const std::vector<TopicPartit
       [queries, done = std::move(done)](const Result<v1::ListOffsetsResponse>& response) mutable {
         std::vector<Result<ListedOffset>> listed;
         for (int i = 0; i < queries; i += 2) {
-          listed.push_back(ListedFrom(response, queries, i, kEarliestOffset));
-          listed.push_back(ListedFrom(response, queries, i + 1, kLatestOffset));
+          listed.push_back(ListedFrom(response, queries, i));
+          listed.push_back(ListedFrom(response, queries, i + 1));
         }
         done(std::move(listed));
       });

@@ -15,11 +15,6 @@ Error ErrorOfIncremental(GroupError error, const std::string& the_group) {
     return {ErrorCode::kFailedPrecondition,
             the_group + " has not assigned all of those partitions to this member."};
   }
-  if (error == GroupError::kNotEnabled) {
-    return {ErrorCode::kFailedPrecondition,
-            "The cluster takes incremental members once its upgrade is finalized: join as a "
-            "classic member until then."};
-  }
   return {ErrorCode::kInvalidArgument, the_group + " cannot take what this member says of itself."};
 }
 

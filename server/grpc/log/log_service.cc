@@ -207,10 +207,8 @@ void FillAnswer(const ServiceContext& shared, const TopicPartition& where,
   answer->set_offset(listed->offset);
   answer->set_timestamp_ms(listed->timestamp_ms);
   answer->set_leader_epoch(listed->leader_epoch);
-  if (listed->last_stable_offset < 0) return;
   answer->set_last_stable_offset(listed->last_stable_offset);
   answer->set_records_end_offset(listed->records_end_offset);
-  if (listed->deleted_records_end_offset < 0) return;
   answer->set_deleted_records_end_offset(listed->deleted_records_end_offset);
 }
 

@@ -24,7 +24,7 @@ using QueuePtr = std::shared_ptr<const QueueInfo>;
 /// Waits briefly for a queue that another node may have created a moment ago.
 template <class Then>
 void WithQueue(UnaryCall* call, const std::string& name, bool must_exist, Then then) {
-  if (!call->Passes(CheckQueueName(*call->broker().metadata(), name))) return;
+  if (!call->Passes(CheckQueueName(name))) return;
   const auto look_up = [name, must_exist](const ClusterMetadata& metadata) -> Result<QueuePtr> {
     QueuePtr queue = FindQueue(metadata, name);
     if (queue != nullptr && (queue->exists || !must_exist)) return queue;

@@ -106,7 +106,7 @@ Status QueueWorker::HandleRequest(const v1::ReceiveRequest& request) {
 }
 
 Status QueueWorker::Subscribe(const v1::ReceiveRequest::Subscribe& subscribe) {
-  TRY(CheckQueueName(*context_.shared.broker.metadata(), subscribe.queue()));
+  TRY(CheckQueueName(subscribe.queue()));
   if (subscribe.topics().empty()) return Invalid("subscribe must name a topic.");
   if (subscribe.max_in_flight() < 0 || subscribe.max_in_flight() > kMaxInFlight) {
     return Invalid("max_in_flight must be from 0 to 10,000.");

@@ -1,7 +1,7 @@
 // ApiVersions, key 18, v0 to v5: the table of apis.cc. (What another version gets: dispatcher.cc.)
 // From v3 on a client names its software, in a form that Kafka insists on, and is told the
-// features `transaction.version`, `group.version`, `metadata.version` and `share.version`, once the
-// cluster has them. In v5 a client that expects another node or cluster at this address is told to
+// features `transaction.version`, `group.version`, `metadata.version` and `share.version`.
+// In v5 a client that expects another node or cluster at this address is told to
 // bootstrap again. A probe of `jangada status` is also told who answers.
 #include <algorithm>
 
@@ -37,18 +37,15 @@ bool IsSoftwareName(const std::string& name) {
 /// Clients that see it use transactions v2 (KIP-890). They take a feature from the node with the
 /// highest epoch, and the feature level only rises.
 void AddFeatures(uint32_t feature_level, ApiVersionsResponse* response) {
-  if (feature_level < kTransactionsFeatureLevel) return;
-  response->supported_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion}};
-  response->finalized_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion}};
-  response->finalized_features_epoch = feature_level;
-  if (feature_level < kConsumerProtocolFeatureLevel) return;
-  response->supported_features.push_back({kGroupFeature, 1, 1});
-  response->finalized_features.push_back({kGroupFeature, 1, 1});
-  response->supported_features.push_back({kMetadataFeature, kMetadataVersion, kMetadataVersion});
-  response->finalized_features.push_back({kMetadataFeature, kMetadataVersion, kMetadataVersion});
-  if (feature_level < kQueueFeatureLevel) return;
-  response->supported_features.push_back({kShareFeature, kShareVersion, kShareVersion});
-  response->finalized_features.push_back({kShareFeature, kShareVersion, kShareVersion});
+  response->supported_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion},
+                                  {kGroupFeature, 1, 1},
+                                  {kMetadataFeature, kMetadataVersion, kMetadataVersion},
+                                  {kShareFeature, kShareVersion, kShareVersion}};
+  response->finalized_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion},
+                                  {kGroupFeature, 1, 1},
+                                  {kMetadataFeature, kMetadataVersion, kMetadataVersion},
+                                  {kShareFeature, kShareVersion, kShareVersion}};
+  response->finalized_features_epoch = std::max(feature_level, kFloorFeatureLevel);
 }
 
 /// KIP-1242.

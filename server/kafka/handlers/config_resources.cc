@@ -55,7 +55,7 @@ QueueChange ChangeOfGroup(const std::string& name, ConfigChanges changes, std::s
 
 ConfigRefusal CheckGroupChanges(const ClusterMetadata& metadata, const std::string& name,
                                 const ConfigChanges& changes) {
-  const Status valid = CheckQueueName(metadata, name);
+  const Status valid = CheckQueueName(name);
   if (!valid.ok()) return {Code::kInvalidRequest, valid.error().message};
   const Result<QueueInfo> queue = Configured(metadata, ChangeOfGroup(name, changes));
   if (!queue.ok()) return {Code::kInvalidConfig, queue.error().message};

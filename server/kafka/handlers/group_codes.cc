@@ -35,7 +35,6 @@ Code CodeOf(GroupError error) {
     case GroupError::kInvalidPattern: return Code::kInvalidRegularExpression;
     case GroupError::kInvalidRequest: return Code::kInvalidRequest;
     case GroupError::kNotConvertible: return Code::kGroupIdNotFound;
-    case GroupError::kNotEnabled: return Code::kUnsupportedVersion;
   }
   return Code::kUnknownServerError;
 }

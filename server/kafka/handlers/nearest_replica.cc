@@ -38,8 +38,7 @@ NearestReplica::NearestReplica(const Call<FetchRequest>& call, const ClusterView
   const std::map<NodeId, NodeView> nodes = shared_.broker.Nodes();
   std::erase_if(near_, [&nodes](NodeId id) {
     const auto node = nodes.find(id);
-    return node == nodes.end() || node->second.condition.draining ||
-           node->second.condition.feature_level < kFollowerReadsFeatureLevel;
+    return node == nodes.end() || node->second.condition.draining;
   });
 }
 

@@ -74,10 +74,9 @@ ShareError ShareExchange::CheckNames() {
             "the request needs a group id, and a member id of 1 to 256 bytes"};
   }
   if (!gate_.AllowsGroup(step_.key.group)) return {Code::kGroupAuthorizationFailed, kDeniedMessage};
-  const Status valid = CheckQueueName(*shared_.broker.metadata(), step_.key.group);
+  const Status valid = CheckQueueName(step_.key.group);
   if (valid.ok()) return {};
-  const bool is_early = valid.error().code != ErrorCode::kInvalidArgument;
-  return {is_early ? Code::kUnsupportedVersion : Code::kInvalidRequest, valid.error().message};
+  return {Code::kInvalidRequest, valid.error().message};
 }
 
 ShareError ShareExchange::Resolve(const SharePlace& place, TopicPartition* where) {

@@ -38,7 +38,6 @@ Status LocalAdmin::CheckCurrent() const {
 Result<TrashContents> LocalAdmin::ListTrash() const {
   TRY(CheckCurrent());
   const ClusterMetadataPtr metadata = services_.broker().metadata();
-  if (metadata->feature_level < kTrashFeatureLevel) return TrashContents();
   return TrashContents{.topics = TrashByAge(*metadata),
                        .retention_ms = services_.running_config()->trash.retention_ms};
 }
@@ -55,12 +54,7 @@ void LocalAdmin::PurgeTopic(std::string name, std::optional<Uuid> id, Callback<S
 
 void LocalAdmin::EraseTopic(std::string name, Callback<Status> done) {
   if (const Status current = CheckCurrent(); !current.ok()) return done(current);
-  LocalBroker& broker = services_.broker();
-  // There is no trash yet, and the controller's leader may not know the request.
-  if (broker.metadata()->feature_level < kTrashFeatureLevel) {
-    return broker.DeleteTopic(std::move(name), std::move(done));
-  }
-  broker.Submit(request::EraseTopic{{}, std::move(name)}, std::move(done));
+  services_.broker().Submit(request::EraseTopic{{}, std::move(name)}, std::move(done));
 }
 
 std::vector<DynamicOption> LocalAdmin::DynamicOptions() const {

@@ -4,7 +4,6 @@
 
 #include "server/broker/give_up.h"
 #include "server/broker/replica_survey.h"
-#include "server/cluster/feature_level.h"
 #include "server/transactions/coordinator.h"
 
 namespace jangada::server {
@@ -18,7 +17,6 @@ Error NoCluster() {
 std::optional<Bytes> CommandAfterRecovery(const ClusterMetadata& metadata, GroupId group) {
   const std::shared_ptr<const TopicInfo> topic = metadata.FindTopicOfGroup(group);
   if (topic == nullptr || topic->kind != TopicKind::kTransactions) return std::nullopt;
-  if (metadata.feature_level < kRestoreFeatureLevel) return std::nullopt;
   return transactions::EncodeCommand(transactions::FenceCommand());
 }
 
@@ -98,13 +96,6 @@ void LocalRecovery::CheckReplica(GroupId group, uint64_t first, uint64_t last,
 }
 
 void LocalRecovery::GiveUpLost(GroupId group, const LostRange& range, Callback<Status> done) {
-  const bool only_batches = range.first_index == 0 && range.base_offset < range.end_offset;
-  const uint32_t level = only_batches ? kRepairFeatureLevel : kPlaceholdersFeatureLevel;
-  if (context_.metadata()->feature_level < level) {
-    return done(Error{ErrorCode::kFailedPrecondition,
-                      "older programs do not know entries that were given up: upgrade all nodes, "
-                      "then run `jangada cluster finalize-upgrade`"});
-  }
   ShardReplicas& host = context_.replicas.HostOf(group);
   host.shard().Post([&host, group, range, done = std::move(done)]() mutable {
     server::GiveUpLost(host, group, range, std::move(done));

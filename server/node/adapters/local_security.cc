@@ -8,9 +8,7 @@
 #include "base/log.h"
 #include "server/broker/limits.h"
 #include "server/broker/local_broker.h"
-#include "server/cluster/feature_level.h"
 #include "server/config/oidc_config.h"
-#include "server/controller/upgrade.h"
 #include "server/net/tls_context.h"
 #include "server/node/process/allowance.h"
 #include "server/security/crypto.h"
@@ -88,9 +86,6 @@ void SubmitAndAudit(Security& security, LocalBroker& broker, const Caller& calle
 void DeleteMatches(Security& security, LocalBroker& broker, const Caller& caller,
                    const std::vector<AclFilter>& filters, Callback<Result<DeletedAcls>> done) {
   const ClusterMetadataPtr metadata = broker.metadata();
-  if (metadata->feature_level < kSecurityFeatureLevel) {
-    return done(NeedsFeatureLevel(kSecurityFeatureLevel, metadata->feature_level));
-  }
   Result<DeletedAcls> matches = OrEmpty(metadata->security).FindAcls(filters);
   if (!matches.ok()) return done(std::move(matches));
   std::set<Acl> all;
@@ -149,10 +144,6 @@ void LocalSecurity::Follow(const ClusterMetadata& metadata) {
   // Should the log be replayed, what was revoked must not come back meanwhile.
   if (metadata.version < version_) return;
   version_ = metadata.version;
-  // A node of an older program would refuse the same token, and ignore ACLs for groups.
-  const Error too_early = NeedsFeatureLevel(kProvidersFeatureLevel, metadata.feature_level);
-  security_.SetProvidersAllowed(metadata.feature_level >= kProvidersFeatureLevel ? Status()
-                                                                                 : too_early);
   security_.Load(metadata.security);
 }
 

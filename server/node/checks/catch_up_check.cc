@@ -104,7 +104,7 @@ void CatchUpCheck::OnAnswers(const std::vector<GroupId>& groups,
 }
 
 bool CatchUpCheck::Resolves(const Result<PartitionView>& answer, Doubt& doubt) const {
-  if (!answer.ok()) return IsUnknownToLeader(doubt.name, answer.error());
+  if (!answer.ok()) return WasPurged(doubt.name, answer.error());
   const auto own = std::ranges::find(answer->replicas, self_, &ReplicaView::node);
   if (own == answer->replicas.end()) return false;  // the leader has yet to add it
   const int64_t now_us = executor_.NowUs();

@@ -106,7 +106,7 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
       entry.Set(OrLedHere(JudgeReplicas(view_, *answer, goals), answer->leader));
       goals.recent = furthest;
       entry.goals = goals;
-    } else if (IsGone(entry) || IsUnknownToLeader(entry.where, answer.error())) {
+    } else if (IsGone(entry) || WasPurged(entry.where, answer.error())) {
       entry.obstacle.reset();
     } else {
       entry.obstacle = {Kind::kNoLeader, {}};

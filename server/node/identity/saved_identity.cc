@@ -6,12 +6,6 @@
 #include <vector>
 
 namespace jangada::server {
-namespace {
-
-/// Programs of lower levels cannot read a `meta` that records a level.
-constexpr uint32_t kFirstRecordedLevel = 3;
-
-}  // namespace
 
 Status CheckFeatureLevel(const storage::DataFolderMeta& meta) {
   if (meta.feature_level <= kNewestFeatureLevel) return {};
@@ -25,6 +19,13 @@ uint32_t StoreFormatOf(const storage::DataFolderMeta& meta) {
   return FeaturesOf(std::max(meta.feature_level, kFirstFeatureLevel)).store_format;
 }
 
+Status RecordFloorLevel(storage::DataFolder& folder) {
+  if (folder.meta().feature_level >= kFloorFeatureLevel) return {};
+  storage::DataFolderMeta meta = folder.meta();
+  meta.feature_level = kFloorFeatureLevel;
+  return folder.Save(meta);
+}
+
 SavedIdentity::SavedIdentity(storage::DataFolder& folder)
     : SavedIdentity(folder.meta(),
                     [&folder](const storage::DataFolderMeta& meta) { return folder.Save(meta); }) {}
@@ -35,7 +36,8 @@ SavedIdentity::SavedIdentity(storage::DataFolderMeta meta, Save save)
   identity_ = {.node = meta_.node,
                .disk_id = meta_.disk_id,
                .seed_disks = DecodeBootstrap(meta_.seed_disks).value(),
-               .cluster_id = meta_.cluster_id};
+               .cluster_id = meta_.cluster_id,
+               .feature_level = std::max(meta_.feature_level, kFloorFeatureLevel)};
 }
 
 NodeIdentity SavedIdentity::Get() const {
@@ -43,13 +45,16 @@ NodeIdentity SavedIdentity::Get() const {
   return identity_;
 }
 
-Status SavedIdentity::SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) {
+Status SavedIdentity::SaveBootstrap(const std::vector<SeedDisk>& seed_nodes,
+                                    uint32_t feature_level) {
   storage::DataFolderMeta next = meta_;
   next.seed_disks = EncodeBootstrap(seed_nodes);
+  next.feature_level = feature_level;
   TRY(save_(next));
   meta_ = std::move(next);
   const std::lock_guard lock(mutex_);
   identity_.seed_disks = seed_nodes;
+  identity_.feature_level = feature_level;
   return {};
 }
 
@@ -64,11 +69,13 @@ Status SavedIdentity::SaveCluster(const Uuid& cluster_id) {
 }
 
 Status SavedIdentity::SaveFeatureLevel(uint32_t level) {
-  if (level < kFirstRecordedLevel || level <= meta_.feature_level) return {};
+  if (level < kFloorFeatureLevel || level <= meta_.feature_level) return {};
   storage::DataFolderMeta next = meta_;
   next.feature_level = level;
   TRY(save_(next));
   meta_ = std::move(next);
+  const std::lock_guard lock(mutex_);
+  identity_.feature_level = level;
   return {};
 }
 

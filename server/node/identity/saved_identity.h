@@ -16,6 +16,9 @@ Status CheckFeatureLevel(const storage::DataFolderMeta& meta);
 /// The format that the folder's feature level allows its log store. REQUIRES: CheckFeatureLevel.
 uint32_t StoreFormatOf(const storage::DataFolderMeta& meta);
 
+/// From now on programs below the floor refuse the directory. Call it before the log is opened.
+Status RecordFloorLevel(storage::DataFolder& folder);
+
 class SavedIdentity final : public IdentityStore {
  public:
   /// Replaces what the folder says, synced before it returns.
@@ -28,7 +31,7 @@ class SavedIdentity final : public IdentityStore {
 
   NodeIdentity Get() const;
 
-  Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) override;
+  Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes, uint32_t feature_level) override;
   Status SaveCluster(const Uuid& cluster_id) override;
   /// From now on a program that does not know `level` refuses the folder. Writes only if it rose.
   Status SaveFeatureLevel(uint32_t level);

@@ -33,14 +33,11 @@ void ClockWatch::Look(std::map<NodeId, NodeView>* nodes, size_t cluster_size) {
   const int64_t own_ms = nodes->at(self_).condition.date_ms;
   if (cluster_size == 1) return date_.TellAlone();
   ClocksAhead clocks = {{self_, 0}};
-  size_t silent = 0;  // older programs, which go by their own clocks and contradict nobody
   for (const auto& [id, node] : *nodes) {
     const int64_t date_ms = node.condition.date_ms;
     if (node.live && date_ms != 0) clocks[id] = date_ms - own_ms;
-    if (node.live && date_ms == 0 && id != self_) ++silent;
   }
-  const std::optional<int64_t> most =
-      cluster_size <= silent ? std::nullopt : MostAhead(clocks, cluster_size - silent);
+  const std::optional<int64_t> most = MostAhead(clocks, cluster_size);
   date_.Tell(executor_, most);
   if (!most) return;  // they may differ: whose clock is right nobody can say
   for (const auto& [id, ahead_ms] : clocks) {

@@ -5,7 +5,6 @@
 #include <limits>
 
 #include "base/log.h"
-#include "server/cluster/feature_level.h"
 #include "server/reports/echo_plan.h"
 
 namespace jangada::server {
@@ -50,7 +49,6 @@ void LinkWatch::OnStatus(const NodeStatus& status, int64_t now_us) {
   Link& link = links_[status.from];
   link.status_us = now_us;
   link.peer_stalls = status.condition.link_stalls;
-  link.is_older_program = status.condition.feature_level < kBadLinkFeatureLevel;
 }
 
 template <class Count>
@@ -107,10 +105,6 @@ uint32_t LinkWatch::RecentStalls(const Link& link, int64_t now_us) {
 }
 
 bool LinkWatch::IsSuspect(int64_t now_us) const {
-  // An older program would hand each leadership back at once.
-  if (std::ranges::any_of(links_, [](const auto& one) { return one.second.is_older_program; })) {
-    return false;
-  }
   return Median([now_us](const Link& link) { return RecentStalls(link, now_us); }) >=
          kSuspectStalls;
 }

@@ -57,7 +57,6 @@ class LinkWatch {
     int64_t echoed_us = 0;          // when the last echo ended
     int64_t status_us = 0;          // when the peer last reported
     std::optional<uint32_t> peer_stalls;
-    bool is_older_program = false;
   };
 
   void Prune(const std::vector<NodeId>& peers, int64_t now_us);

@@ -70,7 +70,6 @@ void PeerDispatcher::OnPeerMessages(std::vector<GroupMessage> messages) {
     if (group == kControllerGroup) {
       OnPeerMessage(group, std::move(message));
     } else {
-      publisher_->catch_up().OnMessage(message);
       for_partitions.emplace_back(group, std::move(message));
     }
   }
@@ -82,7 +81,6 @@ void PeerDispatcher::OnPeerStatus(const NodeStatus& status) {
   WithControllerServices([this, status](ControllerServices& controller_services) {
     const int64_t now_us = replicas_->controller_host().shard().NowUs();
     publisher_->OnStatus(status);
-    publisher_->catch_up().OnStatus(status);
     publisher_->links().OnStatus(status, now_us);
     controller_services.liveness().OnStatus(status, now_us);
     hooks_.on_status(status);

@@ -8,6 +8,7 @@
 #include "server/broker/replica_manager.h"
 #include "server/cluster/metadata_cache.h"
 #include "server/cluster/partition_leaders.h"
+#include "server/cluster/peer_levels.h"
 #include "server/node/controller_services.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/node/peers/status_publisher.h"

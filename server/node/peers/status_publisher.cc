@@ -69,7 +69,7 @@ void StatusPublisher::OnRepair(GroupId group, RepairEvent event) {
 }
 
 void StatusPublisher::TellAll(NodeId to) {
-  if (!stopped_) Tell(to, Full());
+  if (!stopped_) context_.transport.SendStatus(to, Full());
 }
 
 void StatusPublisher::Round() {
@@ -209,6 +209,8 @@ NodeStatus StatusPublisher::News() {
 
 NodeCondition StatusPublisher::Condition() const {
   const storage::LogStore::Usage usage = context_.store.usage();
+  const bool reports_floor =
+      founds_with_older_nodes_ && context_.metadata.Get()->feature_level < kFloorFeatureLevel;
   NodeCondition condition{.disk_free_bytes = usage.disk_free_bytes,
                           .disk_total_bytes = usage.disk_total_bytes,
                           .accepts_produce = usage.accepts_produce,
@@ -216,7 +218,7 @@ NodeCondition StatusPublisher::Condition() const {
                           .repairing = {},
                           .repaired = repairs_ended_,
                           .version = std::string(Version()),
-                          .feature_level = kNewestFeatureLevel,
+                          .feature_level = reports_floor ? kFloorFeatureLevel : kNewestFeatureLevel,
                           .date_ms = context_.executor.WallNowMs(),
                           .disk_stalled_ms = StalledMs(usage),
                           .commit = std::string(context_.commit),
@@ -249,15 +251,6 @@ std::vector<NodeId> StatusPublisher::Unheard() const {
   return context_.unheard ? context_.unheard() : std::vector<NodeId>();
 }
 
-void StatusPublisher::Tell(NodeId to, const NodeStatus& status) {
-  if (!catch_up_.IsDueTo(to, context_.executor.NowUs())) {
-    return context_.transport.SendStatus(to, status);
-  }
-  NodeStatus wants_no_leadership = status;
-  wants_no_leadership.condition.draining = true;
-  context_.transport.SendStatus(to, wants_no_leadership);
-}
-
 void StatusPublisher::TellEveryone() {
   const ClusterMetadataPtr metadata = context_.metadata.Get();
   std::erase_if(informed_, [&metadata](NodeId id) { return !metadata->nodes.contains(id); });
@@ -268,11 +261,11 @@ void StatusPublisher::TellEveryone() {
   for (const auto& [id, node] : metadata->nodes) {
     if (id == context_.self) continue;
     if (!informed_.insert(id).second) {
-      Tell(id, news);
+      context_.transport.SendStatus(id, news);
       continue;
     }
     if (!full) full = Full();
-    Tell(id, *full);
+    context_.transport.SendStatus(id, *full);
   }
 }
 

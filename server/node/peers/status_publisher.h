@@ -23,7 +23,6 @@
 #include "server/cluster/metadata_cache.h"
 #include "server/cluster/partition_leaders.h"
 #include "server/node/identity/rollback_guard.h"
-#include "server/node/peers/catch_up_notice.h"
 #include "server/node/peers/link_watch.h"
 #include "server/replication/replica.h"
 #include "server/replication/transport.h"
@@ -69,7 +68,9 @@ class StatusPublisher {
   void OnPeerAdmitted(NodeId peer) { informed_.erase(peer); }
   /// Notes which nodes the sender does not hear.
   void OnStatus(const NodeStatus& status);
-  CatchUpNotice& catch_up() { return catch_up_; }
+  /// Some seed nodes run the last release, which raises a new cluster's level only to one that all
+  /// nodes report as their newest. So this node reports the floor until the cluster has reached it.
+  void OnFoundingWithOlderNodes() { founds_with_older_nodes_ = true; }
   LinkWatch& links() { return links_; }
 
   /// This node's own, as of now.
@@ -120,7 +121,6 @@ class StatusPublisher {
   NodeStatus Full();
   FolderGeneration Generation() const;
   std::vector<NodeId> Unheard() const;
-  void Tell(NodeId to, const NodeStatus& status);
   /// The news to those that are informed, and everything to the others. It leaves at the end of the
   /// turn.
   void TellEveryone();
@@ -140,7 +140,7 @@ class StatusPublisher {
   Executor::TimerId round_timer_ = 0;
   bool is_gathering_ = false;  // a timer will tell the news
   bool draining_ = false;
-  CatchUpNotice catch_up_;
+  bool founds_with_older_nodes_ = false;
   LinkWatch links_{context_.election_timeout_ms};
   std::set<GroupId> repairing_;
   uint64_t repairs_begun_ = 0;

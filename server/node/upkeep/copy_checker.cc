@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "server/cluster/feature_level.h"
 #include "server/cluster/fields.h"
 
 namespace jangada::server {
@@ -22,9 +21,6 @@ void CopyChecker::Check(NodeId node, const CopyQuestion& question,
     });
   };
   if (node == context_.self) return CheckHere(question, std::move(back));
-  if (context_.peer_levels.IsBelow(node, kRepairFeatureLevel)) {
-    return back(Error{ErrorCode::kUnsupportedVersion, "the node runs an older release"});
-  }
   context_.transport.Call(node, {kMethod, fields::Encode(question)}, kAnswerTimeoutUs,
                           [back = std::move(back)](const Result<Bytes>& bytes) mutable {
                             if (!bytes.ok()) return back(bytes.error());

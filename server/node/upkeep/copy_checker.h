@@ -4,7 +4,6 @@
 #pragma once
 
 #include "base/executor.h"
-#include "server/cluster/peer_levels.h"
 #include "server/node/upkeep/with_replica.h"
 #include "server/replication/transport.h"
 #include "storage/log_store.h"
@@ -34,7 +33,6 @@ class CopyChecker {
     Executor& executor;
     storage::LogStore& store;
     Transport& transport;
-    const PeerLevels& peer_levels;
     WithReplica with_replica;
   };
 

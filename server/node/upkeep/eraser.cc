@@ -6,7 +6,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "server/cluster/feature_level.h"
 #include "server/cluster/fields.h"
 
 namespace jangada::server {
@@ -86,8 +85,7 @@ void Eraser::VisitMore() {
 }
 
 void Eraser::Try(Visit visit) {
-  const bool may_blank = context_.metadata.Get()->feature_level >= kRepairFeatureLevel;
-  context_.with_replica(visit.group, [this, visit, may_blank](Replica* replica) mutable {
+  context_.with_replica(visit.group, [this, visit](Replica* replica) mutable {
     if (replica != nullptr && visit.held == 0) visit.held = replica->status().last.index;
     auto back = [this, visit](Status status) {
       context_.executor.Post([this, visit, status = std::move(status)] { OnTried(visit, status); });
@@ -97,7 +95,7 @@ void Eraser::Try(Visit visit) {
     if (replica->applied() < visit.held && visit.tries_left > 0) {
       return back(Error{ErrorCode::kUnavailable, "its replica is behind"});
     }
-    replica->DropDeleted(may_blank, std::move(back));
+    replica->DropDeleted(std::move(back));
   });
 }
 

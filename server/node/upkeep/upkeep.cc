@@ -29,7 +29,6 @@ Upkeep::Upkeep(const Context& context)
                .executor = context.executor,
                .store = context.store,
                .transport = context.transport,
-               .peer_levels = context.peer_levels,
                .with_replica = context.with_replica}),
       remover({.self = context.config.self(),
                .executor = context.executor,

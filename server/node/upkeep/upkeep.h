@@ -21,7 +21,6 @@ struct Upkeep {
     storage::LogStore& store;
     Transport& transport;
     const MetadataCache& metadata;
-    const PeerLevels& peer_levels;
     WithReplica with_replica;
     Memory memory;
     ScrubFile scrub_file = {};

@@ -93,7 +93,7 @@ void TailSource::NoteQueues(int64_t erase_ms, TailNote* note) {
   const uint64_t changes = core_.queue_changes();
   if (std::exchange(noted_queue_changes_, changes) == changes && !is_stale) return;
   std::string queues = state_.queues().Encode();
-  if (!is_stale && core_.options().feature_level() >= kQueuePatchFeatureLevel) {
+  if (!is_stale) {
     Result<std::string> patch = storage::MakePatch(noted_queues_, queues);
     constexpr size_t kLeastSaving = 32;
     if (patch.ok() && patch_bytes_ + patch->size() < queues.size() &&

@@ -74,8 +74,7 @@ void Uploader::NotePending(int64_t bytes) { pending_bytes_ = std::max(pending_by
 
 void Uploader::OnChunkLost(int64_t offset, const bucket::IndexVersion& version) {
   offset = std::max(offset, state_.log_start_offset());
-  if (state_.IsRemote(offset) || core_.options().feature_level() < kBucketRepairFeatureLevel)
-    return;
+  if (state_.IsRemote(offset)) return;
   if (!lost_ || offset <= lost_->offset) lost_ = {offset, version};
 }
 

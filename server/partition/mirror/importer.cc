@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/log.h"
-#include "server/cluster/feature_level.h"
 #include "server/partition/holes.h"
 
 namespace jangada::server {
@@ -158,10 +157,7 @@ void Importer::OnAppended(const ImportRequest& request, int64_t asked_ms, Done d
 /// The doubt is logged before any new record. Once the source and the copy share records again, a
 /// mirroring process that starts could not tell the loss from a trim.
 Status Importer::NoteKeptRecords(int64_t end) {
-  if (end <= std::max(state_.mirror().kept_end, state_.log_start_offset()) ||
-      core_.options().feature_level() < kKeptRecordsFeatureLevel) {
-    return {};
-  }
+  if (end <= std::max(state_.mirror().kept_end, state_.log_start_offset())) return {};
   log::Warn("the mirror keeps records that its source lacks topic={} partition={} from={} to={}",
             core_.where().topic, core_.where().partition, state_.log_start_offset(), end);
   return core_.replica().TryAppend(raft::EntryType::kCommand, EncodeCommand(KeepRecords{end}), 0,
@@ -214,8 +210,7 @@ void Importer::NoteVerified(int64_t verified_end, Done done) {
 
 /// The source may compact or trim the records that show it, so no later comparison need find it.
 void Importer::NoteDivergence(const Divergence& divergence, Done done) {
-  if (state_.mirror().diverged_at >= 0 || divergence.generation != fence_.proposed().generation ||
-      core_.options().feature_level() < kDivergenceFeatureLevel) {
+  if (state_.mirror().diverged_at >= 0 || divergence.generation != fence_.proposed().generation) {
     return done(ImportResult{.accepted = false, .state = View()});
   }
   log::Warn("the mirror has diverged from its source topic={} partition={} offset={}",

@@ -1,5 +1,5 @@
 // What the log of a partition says about mirroring: a part of PartitionState, and the commands that
-// change it. From kMirrorFeatureLevel on. Never changes silently:
+// change it. Never changes silently:
 // docs/internals/storage-format.md. Plain values.
 #pragma once
 
@@ -20,8 +20,7 @@ struct MirrorCommand {
   friend bool operator==(const MirrorCommand&, const MirrorCommand&) = default;
 };
 
-/// The source may have lost the records below `end`, so the copy keeps them. From
-/// kKeptRecordsFeatureLevel on.
+/// The source may have lost the records below `end`, so the copy keeps them.
 struct KeepRecords {
   int64_t end = 0;
 
@@ -29,7 +28,7 @@ struct KeepRecords {
   friend bool operator==(const KeepRecords&, const KeepRecords&) = default;
 };
 
-/// The copy differs from its source at `offset` or earlier. From kDivergenceFeatureLevel on.
+/// The copy differs from its source at `offset` or earlier.
 struct Divergence {
   uint64_t generation = 0;  // in which they were compared
   int64_t offset = 0;

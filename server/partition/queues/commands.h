@@ -1,4 +1,4 @@
-// The decisions about queues that a partition's leader replicates, from kQueueFeatureLevel on. They
+// The decisions about queues that a partition's leader replicates. They
 // never change silently: docs/internals/storage-format.md. Plain values.
 #pragma once
 
@@ -23,7 +23,7 @@ struct Unfinished {
   /// begins once a leader knows the date.
   int64_t due_ms = 0;
   DeadLetterReason dead_letter_reason = DeadLetterReason::kNone;
-  /// Its worker ended the last failed delivery in good order. From kLockHandoverFeatureLevel on.
+  /// Its worker ended the last failed delivery in good order.
   bool was_retried = false;
   /// A record that waits for its dead letter has no use for `was_retried`, so one field has both.
   static void Fields(auto& m, auto& v) {
@@ -45,7 +45,7 @@ struct Change {
     kSkip = 1,     // they hold no record that the queue may see
     kArchive = 2,  // the records are dead, and can be redriven
     kPut = 3,      // the records get the state `unfinished`, even if they were dead
-    kExplain = 4,  // a worker has said why they are dead; from kDeadReasonsFeatureLevel on
+    kExplain = 4,  // a worker has said why they are dead
   };
   Kind kind = Kind::kAccept;
   OffsetRange offsets;
@@ -109,7 +109,7 @@ struct SettleQueue {
   bool ends_dead_letter_batch = false;
   std::optional<DeadLetterBatch> dead_letter_batch = {};
   bool forgets_gone = false;  // a redrive has reported the dead records that are gone
-  /// They hold until the queue's next command. From kLockHandoverFeatureLevel on.
+  /// They hold until the queue's next command.
   std::vector<HandedLock> locks = {};
   static void Fields(auto& m, auto& v) {
     v(m.id), v(m.next), v(m.changes), v(m.ends_dead_letter_batch), v(m.dead_letter_batch),

@@ -33,7 +33,6 @@ class QueueCore {
         table(applied(), partition.state().log_start_offset(), config) {}
 
   const QueueState& applied() const { return partition.state().queues().all().at(id); }
-  bool HasLevel(uint32_t level) const { return partition.options().feature_level() >= level; }
   Executor& executor() const { return partition.executor(); }
   QueueHost& host() const { return *partition.options().queue_host; }
   QueueMemory& memory() const { return *partition.options().queue_memory; }

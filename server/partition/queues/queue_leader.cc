@@ -41,7 +41,6 @@ void QueueLeader::Update(const QueueInfo& queue) {
 }
 
 void QueueLeader::HandOver() {
-  if (!core_.HasLevel(kLockHandoverFeatureLevel)) return;
   acquirer_.UnlockUnanswered(INT64_MAX);
   CatchUpWithTime();
   journal_.HandOver(core_.table.LocksToHandOver(core_.executor().NowUs()));
@@ -83,9 +82,8 @@ void QueueLeader::Acknowledge(const AcknowledgeRecords& request,
   Acknowledged answer{.lock_ms = core_.config.lock_ms};
   // A member holds no more locks than this, and each acknowledgement may walk some runs.
   int64_t offsets_left = int64_t{1} << 16;
-  const bool logs_reasons = core_.HasLevel(kDeadReasonsFeatureLevel);
   for (Acknowledgement one : request.acknowledgements) {
-    one.reason = logs_reasons ? CutText(one.reason, kMaxFailureReasonBytes) : "";
+    one.reason = CutText(one.reason, kMaxFailureReasonBytes);
     offsets_left -= std::min(one.offsets.size(), offsets_left + 1);
     const bool extends_lock = one.type == AcknowledgeType::kRenew && !one.delay_ms;
     if (offsets_left < 0 || (extends_lock && !core_.config.allows_renewal)) {

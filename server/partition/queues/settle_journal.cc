@@ -40,11 +40,7 @@ void SettleJournal::HandOver(std::vector<HandedLock> locks) {
 void SettleJournal::Propose() {
   next_.id = core_.id;
   next_.next = core_.table.next();
-  const bool logs_retries = core_.HasLevel(kLockHandoverFeatureLevel);
-  for (Change& change : core_.table.TakeChanges()) {
-    change.unfinished.was_retried &= logs_retries;
-    next_.changes.push_back(std::move(change));
-  }
+  for (Change& change : core_.table.TakeChanges()) next_.changes.push_back(std::move(change));
   is_amended_ = true;
   const auto waiting = std::make_shared<std::vector<Callback<Status>>>();
   auto on_ended = core_.lifetime().Guard([this] {

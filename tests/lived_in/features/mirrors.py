@@ -7,7 +7,6 @@ import jangada
 
 from tests.fixture.closed_cluster import Identity
 from tests.fixture.local_cluster import Cluster
-from tests.fixture.releases import MIRROR_LEVEL
 from tests.lived_in.connection import Connection
 from tests.lived_in.feature import Feature, expect_equal
 from tests.lived_in.history import Record, Topic
@@ -20,8 +19,6 @@ MOVED, DEMOTED = "shop.moved", "shop.demoted"
 class Mirrors(Feature):
     def build(self) -> None:
         self._ends: dict[str, int] = {}
-        if self.cluster.first_level < MIRROR_LEVEL:
-            return
         self.cluster.history.topics |= {MOVED: Topic(1), DEMOTED: Topic(1, compacted=True)}
         with Cluster(nodes=1, settings=["transactions.partitions=1", "shards=1"]) as source:
             self._fill(source)

@@ -9,7 +9,6 @@ from datetime import timedelta
 import jangada
 
 from tests.fixture.local_cluster import wait_until
-from tests.fixture.releases import QUEUES_LEVEL
 from tests.lived_in.client_thread import PATIENCE, ClientThread
 from tests.lived_in.connection import Connection
 from tests.lived_in.feature import Feature, expect_equal
@@ -55,8 +54,6 @@ class Queues(Feature):
         self.accepted: list[int | None] = []  # once for each answer
         self._kept = 0  # so many of those survive the next loss
         self._workers: list[ClientThread[Worker]] = []
-        if self.cluster.first_level < QUEUES_LEVEL:
-            return
         self._build_idle_queue()
         self._workers = [ClientThread(f"{BUSY}-{number}", lambda: Worker(self, self.cluster.connection()), Worker.work)
                          for number in range(WORKERS)]

@@ -2,7 +2,6 @@
 
 import jangada
 
-from tests.fixture.releases import SHARES_LEVEL
 from tests.lived_in.feature import Feature, expect_equal
 from tests.lived_in.history import Record
 
@@ -13,7 +12,7 @@ class Shares(Feature):
     _principal: str | None = None
 
     def build(self) -> None:
-        if self.cluster.security is None or self.cluster.first_level < SHARES_LEVEL:
+        if self.cluster.security is None:
             return
         self.cluster.create_topic(TOPIC, 1)
         tenant = self.cluster.user("tenant")

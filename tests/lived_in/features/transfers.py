@@ -5,7 +5,6 @@ import itertools
 import random
 from collections.abc import Iterator
 
-from tests.fixture.releases import REUSED_SEQUENCES_LEVEL
 from tests.lived_in.feature import Feature
 from tests.lived_in.producers import PRODUCERS, Producer
 
@@ -24,8 +23,8 @@ class Transfers(Feature):
 
     def _step(self, numbers: Iterator[int], producer: Producer) -> None:
         self._write(producer, next(numbers))
-        # After an abort without a flush librdkafka uses sequence numbers again, which earlier releases misjudge.
-        if self.cluster.first_level < REUSED_SEQUENCES_LEVEL or self._chance.random() < 0.5:
+        # After an abort without a flush librdkafka uses sequence numbers again.
+        if self._chance.random() < 0.5:
             producer.flush()
         producer.abort()
         while True:

@@ -32,19 +32,12 @@ TEST(PartitionCalls, AnswersTravel) {
   EXPECT_TRUE(HandOverAnswer(EncodeAnswer(Status())).ok());
 }
 
-TEST(PartitionCalls, AnswersAboutCompactedPartitionsTravelToAndFromFeatureLevel10) {
+TEST(PartitionCalls, AnswersAboutCompactedPartitionsKeepTheirReleasedForm) {
   PartitionView view{.where = kWhere, .from_leader = true, .high_watermark = 12};
   const Bytes plain = EncodeAnswer(Result<PartitionView>(view));
   view.compaction.emplace_back();
   EXPECT_EQ(EncodeAnswer(Result<PartitionView>(view)).view(), plain.view())
-      << "it could not read more";
-
-  fields::Writer older{.out = plain.ToString()};
-  older(1);  // one CompactionView, whose 15 fields are zero or empty
-  older.out.append(15, '\0');
-  const auto back = InspectAnswer(Bytes(std::move(older.out)));
-  ASSERT_TRUE(back.ok());
-  EXPECT_EQ(back->high_watermark, 12);
+      << "the last release could not read more";
 }
 
 TEST(PartitionCalls, RefusalsTravelAndSilenceIsUnavailable) {

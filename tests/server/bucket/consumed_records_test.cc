@@ -10,7 +10,6 @@
 #include "tests/seeds.h"
 #include "tests/sim/bucket/director.h"
 #include "tests/sim/bucket/sim_bucket.h"
-#include "tests/sim/finalization.h"
 
 namespace jangada::sim {
 namespace {
@@ -32,7 +31,6 @@ class ConsumedRecords : public ::testing::Test, public Judge {
  protected:
   void SetUp() override {
     for (const NodeId id : cluster_.ids()) cluster_.node(id).Start();
-    FinalizeUpgrade(cluster_, Random(TestSeed(1)));
     server::CreateTopic request;
     request.name = where_.topic;
     request.partitions = request.replication_factor = 1;

@@ -15,7 +15,6 @@
 #include "tests/seeds.h"
 #include "tests/sim/bucket/director.h"
 #include "tests/sim/bucket/sim_bucket.h"
-#include "tests/sim/finalization.h"
 
 namespace jangada::sim {
 namespace {
@@ -41,7 +40,6 @@ class TieredPartition : public ::testing::Test, public Judge {
  protected:
   void SetUp() override {
     cluster_.node(NodeId(1)).Start();
-    FinalizeUpgrade(cluster_, Random(TestSeed(1)));
     server::CreateTopic request;
     request.name = where_.topic;
     request.partitions = request.replication_factor = 1;

@@ -5,8 +5,6 @@
 
 #include <algorithm>
 
-#include "server/cluster/feature_level.h"
-
 namespace jangada::server {
 namespace {
 
@@ -146,7 +144,7 @@ TEST(TopicConfigTest, BadValueIsRefusedWithWhatWouldBeRight) {
   }
 }
 
-TEST(TopicConfigTest, WhatKafka4TakesIsTakenOnceEveryProgramReadsIt) {
+TEST(TopicConfigTest, WhatKafka4TakesIsTaken) {
   const std::map<std::string, std::string> all = {{"max.message.bytes", "30000000"},
                                                   {"retention.bytes", "-5"},
                                                   {"cleanup.policy", ""},
@@ -155,12 +153,6 @@ TEST(TopicConfigTest, WhatKafka4TakesIsTakenOnceEveryProgramReadsIt) {
   EXPECT_EQ(config.max_message_bytes, 16 << 20);
   EXPECT_EQ(config.retention_ms, -1);
   EXPECT_EQ(ParseTopicConfig({{"retention.bytes", "-5"}})->retention_bytes, -1);
-  EXPECT_TRUE(CheckClusterKnowsConfigs(all, kKafka4SettingsFeatureLevel).ok());
-  for (const auto& one : all) {
-    EXPECT_FALSE(CheckClusterKnowsConfigs({one}, kKafka4SettingsFeatureLevel - 1).ok())
-        << one.first;
-  }
-  EXPECT_TRUE(CheckClusterKnowsConfigs({{"max.message.bytes", "16777216"}}, 1).ok());
 }
 
 TEST(TopicConfigTest, DescriptionIsSortedAndTellsWhatWasSet) {
@@ -196,7 +188,7 @@ TEST(TopicConfig, NoMoreThanAMajorityCanBeAskedToBeInSync) {
   EXPECT_NE(refused.error().message.find("set at most 2"), std::string::npos) << refused.error();
 }
 
-TEST(TopicConfig, TieringNeedsItsFeatureLevelAndNoCompaction) {
+TEST(TopicConfig, TieringExcludesCompaction) {
   const std::map<std::string, std::string> tiered = {{"remote.storage.enable", "true"},
                                                      {"local.retention.ms", "5"},
                                                      {"local.retention.bytes", "-2"}};
@@ -204,8 +196,6 @@ TEST(TopicConfig, TieringNeedsItsFeatureLevelAndNoCompaction) {
   EXPECT_TRUE(config.tiers);
   EXPECT_EQ(config.local_retention_ms, 5);
   EXPECT_EQ(config.local_retention_bytes, -1);
-  EXPECT_FALSE(CheckClusterKnowsConfigs(tiered, kBucketFeatureLevel - 1).ok());
-  EXPECT_TRUE(CheckClusterKnowsConfigs(tiered, kBucketFeatureLevel).ok());
   EXPECT_FALSE(CheckSettingsAgree(tiered, {{"cleanup.policy", "compact"}}).ok());
   EXPECT_FALSE(
       CheckSettingsAgree({{"cleanup.policy", "compact"}}, {{"remote.storage.enable", "true"}})

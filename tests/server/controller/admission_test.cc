@@ -41,7 +41,7 @@ class Replicas final : public LocalReplicas {
 
 class ForgetfulStore final : public IdentityStore {
  public:
-  Status SaveBootstrap(const std::vector<SeedDisk>&) override { return {}; }
+  Status SaveBootstrap(const std::vector<SeedDisk>&, uint32_t) override { return {}; }
   Status SaveCluster(const Uuid&) override { return {}; }
 };
 
@@ -60,8 +60,8 @@ class AdmissionTest : public ControllerTest {
     std::optional<Result<NodeIdentity>> outcome = {};
   };
 
-  void Found(AdmissionPolicy policy = kBoth, uint32_t level = kNewestFeatureLevel) {
-    for (const int id : {1, 2, 3}) levels_[NodeId(id)] = level;
+  void Found(AdmissionPolicy policy = kBoth) {
+    for (const int id : {1, 2, 3}) levels_[NodeId(id)] = kNewestFeatureLevel;
     BootThree();
     for (const int id : {1, 2, 3}) {
       node(id).trash.retention_ms = 3'600'000;
@@ -252,12 +252,6 @@ TEST_F(AdmissionTest, TwoEmptyDisksOfThreeWaitEvenIfTheThirdStillBelievesThatItL
   EXPECT_NE(Reason().find("the controller cannot commit"), std::string::npos);
 }
 
-TEST_F(AdmissionTest, NoDiskIsReplacedBeforeAnUpgradeIsFinalized) {
-  Found(kBoth, kLostDiskFeatureLevel - 1);
-  node(3).TakeDown();
-  ExpectThatNode3Waits("feature level");
-}
-
 // ---- the rules alone ----
 
 bool CommitsWithout3(const raft::RaftStatus& status) {
@@ -287,7 +281,6 @@ TEST(LostDisk, AMajorityWithoutItMustAnswerAndHoldWhatIsCommitted) {
 
 TEST(LostDisk, ItNeverRegistersAgainThoughItsIdIsAdmitted) {
   ClusterMetadata metadata = MakeCluster({1, 2, 3});
-  MustApply(record::SetFeatureLevel{kLostDiskFeatureLevel}, &metadata);
   MustApply(record::RemoveNode{.node = NodeId(3), .lost_disk = DiskOf(3)}, &metadata);
   MustApply(record::ForgetNode{NodeId(3)}, &metadata);
   Result<ClusterMetadata> restored =
@@ -304,7 +297,6 @@ TEST(LostDisk, ALateRecordDoesNotRemoveItsSuccessor) {
   const record::RemoveNode late{.node = NodeId(3), .lost_disk = DiskOf(33)};
   EXPECT_EQ(CodeOf(ApplyRecord(late, &metadata)), ErrorCode::kFailedPrecondition);
   EXPECT_FALSE(metadata.FindNode(NodeId(3))->removing);
-  EXPECT_FALSE(record::EncodeFor(kLostDiskFeatureLevel - 1, {.body = late}).ok());
 }
 
 }  // namespace

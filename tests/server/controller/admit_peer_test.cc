@@ -6,10 +6,29 @@
 namespace jangada::server {
 namespace {
 
+PeerIdentity Peer(const Uuid& cluster, NodeId node, const Uuid& disk) {
+  PeerIdentity peer{1, cluster, node, disk};
+  peer.feature_level = kFloorFeatureLevel;
+  return peer;
+}
+
+TEST(AdmitPeer, AProgramBelowTheLevelOfTheDataDirectoryIsRefusedWithoutAnyMetadata) {
+  NodeIdentity self{NodeId(1), DiskOf(1), {}, MakeUuid(7)};
+  PeerIdentity peer = Peer(MakeUuid(7), NodeId(2), DiskOf(2));
+  EXPECT_TRUE(AdmitPeer(self, nullptr, peer).ok());
+  peer.feature_level = kFloorFeatureLevel - 1;
+  EXPECT_FALSE(AdmitPeer(self, nullptr, peer).ok());
+  const ClusterMetadata old = MakeCluster({1, 2, 3});
+  EXPECT_FALSE(AdmitPeer(self, &old, peer).ok()) << "though the cluster's level is lower still";
+  peer.feature_level = kFloorFeatureLevel;
+  self.feature_level = kFloorFeatureLevel + 1;
+  EXPECT_FALSE(AdmitPeer(self, nullptr, peer).ok());
+}
+
 TEST(AdmitPeer, RefusesAnotherClusterAnotherDiskAndOneselfWithSentences) {
   const ClusterMetadata metadata = MakeCluster({1, 2, 3});
   const NodeIdentity self{NodeId(1), DiskOf(1), {}, MakeUuid(7)};
-  const PeerIdentity good{1, MakeUuid(7), NodeId(2), DiskOf(2)};
+  const PeerIdentity good = Peer(MakeUuid(7), NodeId(2), DiskOf(2));
   EXPECT_TRUE(AdmitPeer(self, &metadata, good).ok());
 
   PeerIdentity other_cluster = good;
@@ -37,19 +56,21 @@ TEST(AdmitPeer, RefusesAnotherClusterAnotherDiskAndOneselfWithSentences) {
 TEST(AdmitPeer, AnOlderProgramIsRefusedOnceTheClusterUsesMoreThanItKnows) {
   ClusterMetadata metadata = MakeCluster({1, 2, 3});
   const NodeIdentity self{NodeId(1), DiskOf(1), {}, MakeUuid(7)};
-  PeerIdentity older{1, MakeUuid(7), NodeId(2), DiskOf(2)};
+  PeerIdentity older = Peer(MakeUuid(7), NodeId(2), DiskOf(2));
   EXPECT_TRUE(AdmitPeer(self, &metadata, older).ok()) << "it may come back until then";
-  MustApply(record::SetFeatureLevel{2}, &metadata);
+  MustApply(record::SetFeatureLevel{kFloorFeatureLevel + 1}, &metadata);
   for (const Uuid& cluster : {MakeUuid(7), Uuid()}) {  // a member, or one that wants to be
     older.cluster_id = cluster;
     const Status status = AdmitPeer(self, &metadata, older);
     ASSERT_FALSE(status.ok());
     EXPECT_EQ(status.error().code, ErrorCode::kPermissionDenied) << "the process ends by that";
-    for (const char* part : {"node 2", "levels up to 1", "uses level 2"}) {
+    for (const std::string& part :
+         {std::string("node 2"), "levels up to " + std::to_string(kFloorFeatureLevel),
+          "needs level " + std::to_string(kFloorFeatureLevel + 1)}) {
       EXPECT_NE(status.error().message.find(part), std::string::npos) << status.error();
     }
   }
-  older.feature_level = 2;
+  older.feature_level = kFloorFeatureLevel + 1;
   older.cluster_id = MakeUuid(7);
   EXPECT_TRUE(AdmitPeer(self, &metadata, older).ok());
 }
@@ -57,19 +78,19 @@ TEST(AdmitPeer, AnOlderProgramIsRefusedOnceTheClusterUsesMoreThanItKnows) {
 TEST(AdmitPeer, ANodeWithoutAClusterMayAsk) {
   const ClusterMetadata metadata = MakeCluster({1, 2, 3});
   const NodeIdentity self{NodeId(1), DiskOf(1), {}, MakeUuid(7)};
-  EXPECT_TRUE(AdmitPeer(self, &metadata, {1, Uuid(), NodeId(2), MakeUuid(9)}).ok());
+  EXPECT_TRUE(AdmitPeer(self, &metadata, Peer(Uuid(), NodeId(2), MakeUuid(9))).ok());
 }
 
 TEST(AdmitPeer, ANodeThatDoesNotKnowWhatIsCurrentShutsNobodyOfItsClusterOut) {
   const NodeIdentity self{NodeId(1), DiskOf(1), {}, MakeUuid(7)};
-  EXPECT_TRUE(AdmitPeer(self, nullptr, {1, MakeUuid(7), NodeId(4), DiskOf(4)}).ok());
-  EXPECT_FALSE(AdmitPeer(self, nullptr, {1, MakeUuid(8), NodeId(4), DiskOf(4)}).ok());
+  EXPECT_TRUE(AdmitPeer(self, nullptr, Peer(MakeUuid(7), NodeId(4), DiskOf(4))).ok());
+  EXPECT_FALSE(AdmitPeer(self, nullptr, Peer(MakeUuid(8), NodeId(4), DiskOf(4))).ok());
 }
 
 TEST(AdmitPeer, WhileBootstrapOnlyTheSeedNodesDisksAreWelcome) {
   const NodeIdentity self{NodeId(1), DiskOf(1), MakeSeedNodes({1, 2, 3}), Uuid()};
-  EXPECT_TRUE(AdmitPeer(self, nullptr, {1, MakeUuid(7), NodeId(2), DiskOf(2)}).ok());
-  EXPECT_FALSE(AdmitPeer(self, nullptr, {1, MakeUuid(7), NodeId(2), MakeUuid(5)}).ok());
+  EXPECT_TRUE(AdmitPeer(self, nullptr, Peer(MakeUuid(7), NodeId(2), DiskOf(2))).ok());
+  EXPECT_FALSE(AdmitPeer(self, nullptr, Peer(MakeUuid(7), NodeId(2), MakeUuid(5))).ok());
 }
 
 }  // namespace

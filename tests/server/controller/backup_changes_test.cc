@@ -21,7 +21,7 @@ record::AlterUser NewUser(const std::string& name, char secret) {
 
 ClusterMetadata NewCluster(std::initializer_list<int32_t> nodes) {
   ClusterMetadata metadata = MakeCluster(nodes);
-  MustApply(record::SetFeatureLevel{kBucketFeatureLevel}, &metadata);
+  MustApply(record::SetFeatureLevel{kFloorFeatureLevel}, &metadata);
   return metadata;
 }
 

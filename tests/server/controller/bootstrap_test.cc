@@ -17,9 +17,10 @@ std::vector<SeedNode> SeedNodesList(int count) {
 
 class MemoryIdentity final : public IdentityStore {
  public:
-  Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) override {
+  Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes, uint32_t level) override {
     if (fail) return Error{ErrorCode::kIoError, "the disk is broken"};
     identity.seed_disks = seed_nodes;
+    identity.feature_level = level;
     return {};
   }
   Status SaveCluster(const Uuid& cluster_id) override {
@@ -37,7 +38,8 @@ class Room {
  public:
   explicit Room(int seed_nodes) : seed_nodes_(SeedNodesList(seed_nodes)) {}
 
-  void Start(int id, uint64_t disk_seed) {
+  void Start(int id, uint64_t disk_seed, uint32_t program_level = kNewestFeatureLevel) {
+    levels_.Set(NodeId(id), program_level);
     Node& node = nodes_[id];
     if (node.store.identity.disk_id.IsZero()) {
       node.store.identity.node = NodeId(id);
@@ -67,6 +69,7 @@ class Room {
     node.driver = std::make_unique<BootstrapDriver>(
         executor_, *node.transport, node.store, node.store.identity, seed_nodes_,
         [&node](const SeedNode& member) { node.named.push_back(member); });
+    node.driver->SetPeerLevels(levels_);
     node.driver->Start(BootstrapDriver::kListenUs,
                        [&node](Result<NodeIdentity> result) { node.result = std::move(result); });
   }
@@ -76,6 +79,7 @@ class Room {
     nodes_[id].driver.reset();
     nodes_[id].metadata.reset();
   }
+  void StopAsking(int id) { nodes_.at(id).driver.reset(); }  // it goes on answering
 
   /// The node `from`, a member of a cluster, dials `to`.
   void Calls(int from, int to) { nodes_.at(to).driver->OnCaller(NodeId(from)); }
@@ -130,6 +134,7 @@ class Room {
   FakeExecutor executor_;
   FakeNetwork network_{executor_};
   std::vector<SeedNode> seed_nodes_;
+  PeerLevels levels_;
   std::map<int, Node> nodes_;
   int leader_ = 0;             // 0: whoever is asked
   int64_t round_trip_us_ = 0;  // of a probe
@@ -141,6 +146,22 @@ TEST(Bootstrap, SeedNodesThatAreFarApartFindEachOther) {
   for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
   room.RunForSeconds(10);
   for (const int id : {1, 2, 3}) EXPECT_TRUE(room.Bootstrapped(id)) << id;
+}
+
+TEST(Bootstrap, ASeedNodeThatNeverHeardAnotherTakesOverTheLevelThatAllKnow) {
+  for (const uint32_t third : {kFloorFeatureLevel, kNewestFeatureLevel}) {
+    Room room(3);
+    room.Start(2, 12);
+    room.StopAsking(2);
+    room.Start(3, 13, third);
+    room.Start(1, 11);
+    room.RunForSeconds(1);
+    room.Stop(3);
+    room.Start(2, 12);
+    room.RunForSeconds(1);
+    ASSERT_TRUE(room.Bootstrapped(1) && room.Bootstrapped(2));
+    for (const int id : {1, 2}) EXPECT_EQ(room.identity(id).feature_level, third) << id;
+  }
 }
 
 TEST(Bootstrap, AOneNodeClusterIsBootstrappedAfterListeningForAMoment) {
@@ -473,15 +494,6 @@ TEST(Bootstrap, ARefusalMustBeRepeatedToCount) {
   }
   EXPECT_TRUE(
       std::holds_alternative<BootstrapRefuse>(bootstrap.DecideRound({{NodeId(2), member}})));
-}
-
-TEST(Bootstrap, TheStoredBootstrapSurvivesItsBytes) {
-  const auto seed_nodes = MakeSeedNodes({1, 2, 3});
-  const auto back = DecodeBootstrap(EncodeBootstrap(seed_nodes));
-  ASSERT_TRUE(back.ok());
-  EXPECT_EQ(*back, seed_nodes);
-  EXPECT_TRUE(DecodeBootstrap(EncodeBootstrap({}))->empty());
-  EXPECT_FALSE(DecodeBootstrap("\x07stranger").ok());
 }
 
 }  // namespace

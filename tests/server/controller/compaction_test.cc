@@ -16,7 +16,7 @@ class CompactingTopicsTest : public ::testing::Test {
     MustApply(record::SetFeatureLevel{kCompactionFeatureLevel - 1}, &metadata_);
   }
 
-  void Finalize() { MustApply(record::SetFeatureLevel{kCompactionFeatureLevel}, &metadata_); }
+  void Finalize() { MustApply(record::SetFeatureLevel{kFloorFeatureLevel}, &metadata_); }
   void Create(const std::string& name, const std::string& policy,
               TopicKind kind = TopicKind::kRecords) {
     record::CreateTopic create = MakeTopic(name, {Nodes({1})});
@@ -62,9 +62,6 @@ TEST_F(CompactingTopicsTest, AnUpgradeStartsNothing) {
   Create("altered", "delete");
   SetPolicy("altered", "compact,delete");
   EXPECT_FALSE(Start("created"));
-  EXPECT_FALSE(record::EncodeFor(kCompactionFeatureLevel - 1,
-                                 {.body = record::StartCompaction{"created", IdOf("created")}})
-                   .ok());
   Finalize();
   EXPECT_EQ(StateOf("created"), "awaits");
   EXPECT_EQ(StateOf("altered"), "awaits");

@@ -102,7 +102,7 @@ class FakeGroup final : public ControllerGroup {
 class TestNode final : public ControllerHost {
  public:
   TestNode(int id, FakeExecutor& executor, FakeNetwork& network, SharedLog& log,
-           std::set<GroupId>& ready, int64_t finalize_upgrade_after_us)
+           std::set<GroupId>& ready, int64_t finalize_upgrade_after_us, uint32_t recorded_level)
       : id(id),
         liveness(NodeId(id)),
         ready_(ready),
@@ -113,6 +113,7 @@ class TestNode final : public ControllerHost {
     Controller::Options options;
     options.self = MakeNode(id);
     options.seed_disks = MakeSeedNodes({1, 2, 3});
+    options.feature_level = recorded_level;
     options.first_peers = Nodes({1, 2, 3});
     options.seed = TestSeed(static_cast<uint64_t>(id));
     controller = std::make_unique<Controller>(
@@ -142,8 +143,6 @@ class TestNode final : public ControllerHost {
                               int32_t replication_factor) const override {
     validated_factor = replication_factor;
     for (const auto& [key, value] : configs) {
-      if (key == "remote.storage.enable")
-        return CheckClusterKnowsConfigs(configs, metadata->feature_level);
       if (key != "retention.ms") return Error{ErrorCode::kInvalidArgument, "no config " + key};
     }
     return {};
@@ -182,7 +181,7 @@ class ControllerTest : public testing::Test {
   TestNode& node(int id) { return *nodes_.at(id); }
   void Boot(int id) {
     nodes_[id] = std::make_unique<TestNode>(id, executor_, network_, log_, ready_,
-                                            finalize_upgrade_after_us_);
+                                            finalize_upgrade_after_us_, recorded_level_);
     node(id).Start();
   }
   void Lead(int id) {
@@ -205,7 +204,8 @@ class ControllerTest : public testing::Test {
           NodeStatus status;
           status.from = other;
           status.condition.draining = drained_.contains(other);
-          if (levels_.contains(other)) status.condition.feature_level = levels_.at(other);
+          status.condition.feature_level =
+              levels_.contains(other) ? levels_.at(other) : kFloorFeatureLevel;
           hears->liveness.OnStatus(status, executor_.NowUs());
         }
       }
@@ -244,7 +244,8 @@ class ControllerTest : public testing::Test {
   SharedLog log_{executor_};
   std::set<GroupId> ready_;  // groups whose leaders are ready
   int64_t finalize_upgrade_after_us_ = -1;
-  std::map<NodeId, uint32_t> levels_;  // the feature levels that nodes tell; else the first
+  std::map<NodeId, uint32_t> levels_;  // the feature levels that nodes tell; else the floor
+  uint32_t recorded_level_ = kFloorFeatureLevel;  // in the data directories of nodes that boot
   std::set<NodeId> drained_;
   std::map<int, std::unique_ptr<TestNode>> nodes_;
 };

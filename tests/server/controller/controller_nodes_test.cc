@@ -166,7 +166,7 @@ TEST_F(ControllerTest, ANewNodeJoinsOnlyWhenTheLogTookItsDisk) {
       Wait([&](auto done) { node(1).controller->AddNode(NodeId(4), std::move(done)); }).ok());
   // Answers say "admitted"; meanwhile the log took another disk for node 4.
   struct Store final : IdentityStore {
-    Status SaveBootstrap(const std::vector<SeedDisk>&) override { return {}; }
+    Status SaveBootstrap(const std::vector<SeedDisk>&, uint32_t) override { return {}; }
     Status SaveCluster(const Uuid& id) override {
       cluster_id = id;
       return {};

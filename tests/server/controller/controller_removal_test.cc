@@ -202,17 +202,6 @@ TEST_F(ShutOutNodeTest, ANodeWhoseIdWasTakenEndsAndAdvisesNoRemoval) {
   EXPECT_EQ(WhyItEnded(node(3).refused).find("remove"), std::string::npos);
 }
 
-TEST_F(ShutOutNodeTest, TheRefusalsOfOlderProgramsAreKnownByTheirWords) {
-  BootThree();
-  ShutOutNode3([] {
-    return Error{ErrorCode::kPermissionDenied,
-                 "node 3 belongs to this cluster with another disk: run `jangada node remove 3`, "
-                 "then `jangada node add 3`, then start it again"};
-  });
-  RunUnheard(15);
-  EXPECT_TRUE(WhyItEnded(node(3).refused).starts_with("node 3 was replaced"));
-}
-
 TEST_F(ShutOutNodeTest, AQuestionThatIsLostDoesNotUndoTheRefusalBeforeIt) {
   BootThree();
   bool refuses = true;

@@ -21,6 +21,7 @@ T Outcome(const std::shared_ptr<std::optional<T>>& answer) {
 class ControllerStartTest : public ControllerTest {
  protected:
   ControllerStartTest() {
+    recorded_level_ = kNewestFeatureLevel;
     for (const int id : {1, 2, 3, 4, 5}) levels_[NodeId(id)] = kNewestFeatureLevel;
   }
 
@@ -78,7 +79,6 @@ TEST_F(ControllerStartTest, ATopicThatIsAskedForBeforeTheClusterExistsGetsThreeR
 }
 
 TEST_F(ControllerStartTest, ATopicCreatedWhileANodeIsOutGetsItsThirdReplicaLater) {
-  for (const int id : {1, 2, 3, 4}) levels_[NodeId(id)] = kNewestFeatureLevel;
   BootThree();
   ASSERT_TRUE(CreateTopic(1, Topic("older", 1, 3)).ok());
   node(3).TakeDown();

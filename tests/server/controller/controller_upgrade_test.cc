@@ -10,7 +10,7 @@ constexpr int64_t kDay = 24 * 3'600 * kSecond;
 
 class ControllerUpgradeTest : public ControllerTest {
  protected:
-  /// Three nodes of the first release but for node 1, which leads, with a topic.
+  /// Three nodes of the last release but for node 1, which leads, with a topic.
   void BeginUpgrade() {
     BootThree();
     ASSERT_TRUE(CreateTopic(1, Topic("t", 1, 3)).ok());
@@ -37,7 +37,7 @@ TEST_F(ControllerUpgradeTest, IsFinalizedOnceEveryNodeKnowsTheLevel) {
   EXPECT_EQ(early.error().code, ErrorCode::kFailedPrecondition);
   EXPECT_NE(early.error().message.find("node 3 still runs an older program"), std::string::npos)
       << early.error();
-  for (const int id : {1, 2, 3}) EXPECT_EQ(LevelAt(id), 1u) << id;
+  for (const int id : {1, 2, 3}) EXPECT_EQ(LevelAt(id), kFloorFeatureLevel) << id;
 
   Upgrade(3);
   RunForSeconds(1);
@@ -58,19 +58,7 @@ TEST_F(ControllerUpgradeTest, ANodeThatIsDownIsInTheWay) {
   const Result<uint32_t> level = Finalize(1);
   ASSERT_FALSE(level.ok());
   EXPECT_NE(level.error().message.find("node 3 is down"), std::string::npos) << level.error();
-  EXPECT_EQ(LevelAt(1), 1u);
-}
-
-TEST_F(ControllerUpgradeTest, ALeaderOfAnOlderProgramIsNotAskedWhatItDoesNotKnow) {
-  BeginUpgrade();
-  levels_ = {{NodeId(2), kNewestFeatureLevel}};
-  RunForSeconds(1);
-  const int calls = network_.calls();
-  const Result<uint32_t> level = Finalize(2);
-  ASSERT_FALSE(level.ok());
-  EXPECT_NE(level.error().message.find("node 1 still runs an older program"), std::string::npos)
-      << level.error();
-  EXPECT_EQ(network_.calls(), calls);
+  EXPECT_EQ(LevelAt(1), kFloorFeatureLevel);
 }
 
 TEST_F(ControllerUpgradeTest, FinalizesItselfAfterADayWithoutTrouble) {
@@ -78,12 +66,12 @@ TEST_F(ControllerUpgradeTest, FinalizesItselfAfterADayWithoutTrouble) {
   BeginUpgrade();
   for (const int id : {2, 3}) Upgrade(id);
   RunForSeconds(80);
-  EXPECT_EQ(LevelAt(1), 1u);
+  EXPECT_EQ(LevelAt(1), kFloorFeatureLevel);
   levels_.erase(NodeId(3));  // goes back to the older program, and comes again
   RunForSeconds(1);
   Upgrade(3);
   RunForSeconds(80);
-  EXPECT_EQ(LevelAt(1), 1u) << "the time begins anew";
+  EXPECT_EQ(LevelAt(1), kFloorFeatureLevel) << "the time begins anew";
   RunForSeconds(10);
   EXPECT_EQ(LevelAt(1), kNewestFeatureLevel);
 }
@@ -93,25 +81,8 @@ TEST_F(ControllerUpgradeTest, WaitsForAnOperatorWhereThatIsConfigured) {
   BeginUpgrade();
   for (const int id : {2, 3}) Upgrade(id);
   RunForSeconds(200);
-  EXPECT_EQ(LevelAt(1), 1u);
+  EXPECT_EQ(LevelAt(1), kFloorFeatureLevel);
   EXPECT_TRUE(Finalize(3).ok());
-}
-
-TEST_F(ControllerUpgradeTest, TheFirstTopicOfANewClusterMayNeedTheLevelThatIsBeingRaised) {
-  BootThree();
-  for (const int id : {1, 2, 3}) Upgrade(id);
-  for (const int id : {2, 3}) {
-    NodeStatus status;
-    status.from = NodeId(id);
-    status.condition.feature_level = kNewestFeatureLevel;
-    node(1).liveness.OnStatus(status, executor_.NowUs());
-  }
-  ASSERT_EQ(LevelAt(1), 1u);
-  log_.commit_us = 2'000;
-  server::CreateTopic tiered = Topic("t", 1, 3);
-  tiered.configs["remote.storage.enable"] = "true";
-  const Result<Uuid> created = CreateTopic(1, tiered);
-  EXPECT_TRUE(created.ok()) << created.error();
 }
 
 TEST_F(ControllerUpgradeTest, AClusterWithoutTopicsNeedsNoWayBack) {
@@ -119,23 +90,45 @@ TEST_F(ControllerUpgradeTest, AClusterWithoutTopicsNeedsNoWayBack) {
   BootThree();
   for (const int id : {1, 2}) Upgrade(id);
   RunForSeconds(2);
-  EXPECT_EQ(LevelAt(1), 1u) << "node 3 cannot read it";
+  EXPECT_EQ(LevelAt(1), kFloorFeatureLevel) << "node 3 cannot read it";
   Upgrade(3);
   RunForSeconds(1);
   for (const int id : {1, 2, 3}) EXPECT_EQ(LevelAt(id), kNewestFeatureLevel) << id;
 }
 
-TEST_F(ControllerUpgradeTest, TheFirstTopicDoesNotComeBetween) {
-  BootThree();
-  for (const int id : {1, 2, 3}) Upgrade(id);
-  for (const auto& [id, level] : levels_) {
-    NodeStatus status;
-    status.from = id;
-    status.condition.feature_level = level;
-    node(1).liveness.OnStatus(status, executor_.NowUs());
+TEST_F(ControllerUpgradeTest, ANewClusterAnswersOnlyAtItsLevelThoughASeedNodeIsDown) {
+  recorded_level_ = kNewestFeatureLevel;
+  log_.commit_us = 300'000;
+  for (const int id : {1, 2}) Boot(id);
+  Lead(1);
+  for (int i = 0; i < 50; ++i) {
+    RunForSeconds(0.1);
+    for (const int id : {1, 2}) {
+      ASSERT_TRUE(!node(id).controller->is_current() || LevelAt(id) == kNewestFeatureLevel) << id;
+    }
   }
-  ASSERT_TRUE(CreateTopic(1, Topic("t", 1, 3)).ok());
-  EXPECT_EQ(LevelAt(1), kNewestFeatureLevel);
+  EXPECT_TRUE(node(2).controller->is_current());
+  EXPECT_EQ(node(2).metadata->headers_true_from_ms, 1);
+}
+
+TEST_F(ControllerUpgradeTest, AnOldLogIsRaisedToTheFloorFirstThoughANodeIsDown) {
+  for (const int id : {1, 2}) Boot(id);
+  record::CreateTopic kept = MakeTopic("kept", {Nodes({1})});
+  kept.configs["cleanup.policy"] = "compact";
+  log_.Append(
+      record::EncodeCommand({1, record::FoundCluster{MakeUuid(7), MakeSeedNodes({1, 2, 3})}}));
+  log_.Append(record::EncodeCommand({2, kept}));
+  RunForSeconds(1);
+  ASSERT_EQ(LevelAt(1), kFirstFeatureLevel);
+  const int64_t before_ms = executor_.WallNowMs();
+  Lead(1);
+  RunForSeconds(2);
+  const auto third = record::DecodeCommand(log_.entries.at(2).payload.view());
+  EXPECT_TRUE(std::holds_alternative<record::SetFeatureLevel>(third->body));
+  EXPECT_EQ(LevelAt(2), kFloorFeatureLevel);
+  EXPECT_TRUE(node(2).controller->is_current());
+  EXPECT_GE(node(2).metadata->headers_true_from_ms, before_ms);
+  EXPECT_FALSE(node(2).metadata->FindTopic("kept")->compacts);
 }
 
 }  // namespace

@@ -20,33 +20,56 @@ using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::FileDescriptor;
 
-/// The highest field number of each message when the message came, which was with the first release
-/// or as the value of a new field. Never changes but by new messages.
+/// The highest field number of each message at the floor, or when it came as the value of a new
+/// field.
 const std::map<std::string, int>& FirstFields() {
   static const std::map<std::string, int> numbers = {
-      {"Uuid", 1},           {"Endpoint", 2},
-      {"FounderDisk", 3},    {"NodeInfo", 9},
-      {"Replicas", 1},       {"Command", 21},
-      {"FoundCluster", 2},   {"RegisterNode", 1},
-      {"AdmitNode", 1},      {"RemoveNode", 1},
-      {"ForgetNode", 1},     {"CreateTopic", 6},
-      {"DeleteTopic", 2},    {"AddPartitions", 4},
-      {"ConfigChange", 3},   {"AlterTopicConfigs", 3},
-      {"ReplicaChange", 5},  {"ChangeReplicas", 1},
-      {"SettleReplicas", 2}, {"AllotProducerIds", 1},
-      {"Partition", 6},      {"Topic", 6},
-      {"Image", 10},         {"SetFeatureLevel", 1},
-      {"TrashTopic", 3},     {"UndeleteTopic", 2},
-      {"PurgeTopics", 1},    {"AlterClusterConfigs", 1},
-      {"TrashedTopic", 2},   {"ScramCredential", 5},
-      {"User", 2},           {"Acl", 7},
-      {"AlterUser", 4},      {"AlterAcls", 2},
-      {"Security", 4},       {"StartCompaction", 2},
-      {"Quota", 4},          {"AlterQuotas", 1},
-      {"RestoreCluster", 1}, {"Queue", 5},
-      {"AlterQueue", 8},     {"Backup", 7},
-      {"ChangeBackup", 4},   {"Requester", 6},
-      {"Mirror", 4},         {"SetMirror", 3},
+      {"Uuid", 1},
+      {"Endpoint", 2},
+      {"FounderDisk", 3},
+      {"NodeInfo", 11},
+      {"Replicas", 1},
+      {"ScramCredential", 5},
+      {"User", 2},
+      {"Acl", 8},
+      {"Quota", 4},
+      {"Requester", 6},
+      {"Queue", 6},
+      {"Mirror", 4},
+      {"Backup", 7},
+      {"ChangeBackup", 4},
+      {"Command", 34},
+      {"FoundCluster", 2},
+      {"RestoreCluster", 1},
+      {"RegisterNode", 1},
+      {"AdmitNode", 1},
+      {"RemoveNode", 3},
+      {"ForgetNode", 1},
+      {"CreateTopic", 7},
+      {"DeleteTopic", 2},
+      {"AddPartitions", 4},
+      {"ConfigChange", 3},
+      {"AlterTopicConfigs", 3},
+      {"StartCompaction", 2},
+      {"SetMirror", 3},
+      {"ReplicaChange", 7},
+      {"ChangeReplicas", 1},
+      {"SettleReplicas", 2},
+      {"AllotProducerIds", 1},
+      {"SetFeatureLevel", 2},
+      {"TrashTopic", 3},
+      {"UndeleteTopic", 2},
+      {"PurgeTopics", 1},
+      {"AlterClusterConfigs", 1},
+      {"AlterUser", 4},
+      {"AlterAcls", 2},
+      {"AlterQueue", 9},
+      {"AlterQuotas", 1},
+      {"Partition", 7},
+      {"Topic", 8},
+      {"TrashedTopic", 2},
+      {"Security", 4},
+      {"Image", 18},
   };
   return numbers;
 }
@@ -60,7 +83,7 @@ TEST(FeatureLevel, EveryFieldThatCameLaterHasOne) {
     for (int j = 0; j < message.field_count(); ++j) {
       const FieldDescriptor& field = *message.field(j);
       if (field.number() <= first->second) continue;
-      EXPECT_GT(LevelOfField(field.full_name(), 0), kFirstFeatureLevel)
+      EXPECT_GT(LevelOfField(field.full_name(), 0), kFloorFeatureLevel)
           << "name the level of " << field.full_name() << " in server/cluster/feature_level.h";
     }
   }
@@ -71,38 +94,27 @@ TEST(FeatureLevel, EveryFieldWithALevelIsThere) {
   for (const NewField& field : kNewFields) {
     EXPECT_NE(file.pool()->FindFieldByName(std::string(field.field)), nullptr) << field.field;
     EXPECT_LE(field.level, kNewestFeatureLevel);
+    EXPECT_GT(field.level, kFloorFeatureLevel) << "every node knows " << field.field;
   }
 }
 
-/// A kind of topic that the first release runs as what it is not.
+/// A kind of topic that the last release runs as what it is not.
 TEST(FeatureLevel, EveryLaterKindOfTopicHasOne) {
-  for (uint32_t kind = static_cast<uint32_t>(TopicKind::kGroups) + 1; kind < 256; ++kind) {
+  for (uint32_t kind = static_cast<uint32_t>(TopicKind::kTransactions) + 1; kind < 256; ++kind) {
     record::CreateTopic create = MakeTopic("t", {Nodes({1})});
     create.kind = static_cast<TopicKind>(kind);
     if (!record::DecodeCommand(record::EncodeCommand({1, create}).view()).ok()) continue;
     for (const char* message : {"CreateTopic", "Topic"}) {
       const std::string field = "jangada.v1.controller." + std::string(message) + ".kind";
-      EXPECT_GT(LevelOfField(field, kind), kFirstFeatureLevel) << field << " = " << kind;
+      EXPECT_GT(LevelOfField(field, kind), kFloorFeatureLevel) << field << " = " << kind;
     }
   }
 }
 
-TEST(FeatureLevel, AReplicationFactorIsSetWithoutAMoveFromLevel6On) {
-  const record::Command set{
-      1, record::ChangeReplicas{
-             {{.group = GroupId(1), .revision = 1, .replicas = Nodes({1}), .sets_factor = true}}}};
-  EXPECT_FALSE(record::EncodeFor(5, set).ok());
-  EXPECT_TRUE(record::DecodeCommand(record::EncodeFor(6, set).value().view()).value() == set);
-}
-
-TEST(FeatureLevel, QuotasAreKeptFromTheirLevelOnAndStandInCheckpoints) {
+TEST(FeatureLevel, QuotasStandInCheckpoints) {
   const record::AlterQuotas set{
       {{{"alice", ""}, 5, 6}, {.entity = {.client_id = "a"}, .fetch = 7}}};
   ClusterMetadata metadata = MakeCluster({1, 2, 3});
-  MustApply(record::SetFeatureLevel{kQuotaFeatureLevel - 1}, &metadata);
-  EXPECT_FALSE(record::EncodeFor(metadata.feature_level, {1, set}).ok());
-  EXPECT_FALSE(ApplyRecord(set, &metadata).ok());
-  MustApply(record::SetFeatureLevel{kQuotaFeatureLevel}, &metadata);
   MustApply(set, &metadata);
   const ClusterMetadata back =
       record::DecodeMetadata(record::EncodeMetadata(metadata).view()).value();
@@ -111,28 +123,34 @@ TEST(FeatureLevel, QuotasAreKeptFromTheirLevelOnAndStandInCheckpoints) {
 }
 
 TEST(FeatureLevel, WhatIsAboveTheClustersLevelIsRefusedWithWhatToDo) {
-  const record::Command admit{1, record::AdmitNode{NodeId(4)}};
-  const Result<Bytes> refused = record::EncodeFor(kFirstFeatureLevel - 1, admit);
+  record::CreateTopic create = MakeTopic("t", {Nodes({1})});
+  create.awaits_third_node = true;
+  const Result<Bytes> refused = record::EncodeFor(kGrowingReplicasFeatureLevel - 1, {1, create});
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().code, ErrorCode::kFailedPrecondition);
   EXPECT_NE(refused.error().message.find("jangada cluster finalize-upgrade"), std::string::npos);
-  EXPECT_TRUE(record::EncodeFor(kFirstFeatureLevel, admit).ok());
+  EXPECT_TRUE(record::EncodeFor(kGrowingReplicasFeatureLevel, {1, create}).ok());
 }
 
-/// As the first release wrote it: the version, the request's id, and field 12 with field 1.
-TEST(FeatureLevel, OldKindsOfRecordsKeepTheirBytesInAnyCluster) {
+/// The last release takes a record for damaged if its version is below the level of its fields.
+TEST(FeatureLevel, RecordsHaveTheFloorAsTheirVersionAndOlderOnesAreStillRead) {
   using std::string_literals::operator""s;
-  const std::string before = "\x08\x01\x11\x01\0\0\0\0\0\0\0\x62\x02\x08\x04"s;
-  for (uint32_t level = kFirstFeatureLevel; level <= kNewestFeatureLevel; ++level) {
-    EXPECT_EQ(record::EncodeFor(level, {1, record::AdmitNode{NodeId(4)}})->view(), before);
+  const record::Command admit{1, record::AdmitNode{NodeId(4)}};
+  // Behind the version: the request's id, and field 12 with field 1.
+  const std::string rest = "\x11\x01\0\0\0\0\0\0\0\x62\x02\x08\x04"s;
+  for (uint32_t level = kFloorFeatureLevel; level <= kNewestFeatureLevel; ++level) {
+    EXPECT_EQ(record::EncodeFor(level, admit)->view(),
+              std::string({8, static_cast<char>(kFloorFeatureLevel)}) + rest);
   }
+  EXPECT_FALSE(record::EncodeFor(kFloorFeatureLevel - 1, admit).ok());
+  EXPECT_EQ(record::DecodeCommand("\x08\x01" + rest).value(), admit);
 }
 
 TEST(FeatureLevel, ARecordThatRaisesTheLevelIsKnownByProgramsOfThatLevelOnly) {
   const record::Command raise{1, record::SetFeatureLevel{kNewestFeatureLevel}};
   const Result<Bytes> bytes = record::EncodeFor(kFirstFeatureLevel, raise);
   ASSERT_TRUE(bytes.ok()) << bytes.error();
-  // The first release compares this number with its own, 1, and says both.
+  // An older program compares this number with its own, and says both.
   EXPECT_EQ(bytes->view().substr(0, 2), std::string({8, static_cast<char>(kNewestFeatureLevel)}));
   EXPECT_EQ(record::DecodeCommand(bytes->view()).value(), raise);
 

@@ -12,7 +12,7 @@ class MoveThrottlesTest : public ReconcilerTest {
   using Rates = std::map<GroupId, int64_t>;
 
   void SetUp() override {
-    MustApply(record::SetFeatureLevel{kStandInFeatureLevel}, &metadata_);
+    MustApply(record::SetFeatureLevel{kFloorFeatureLevel}, &metadata_);
     Make();
     ApplyRecord(MakeTopic("t", {Nodes({1}), Nodes({1}), Nodes({2})}));
   }

@@ -1,5 +1,4 @@
-// Controller::AwaitCurrentMetadata: a node learns that its metadata holds all that was decided,
-// whichever program the controller's leader runs.
+// Controller::AwaitCurrentMetadata: a node learns that its metadata holds all that was decided.
 #include <string>
 #include <utility>
 #include <vector>
@@ -7,24 +6,19 @@
 #include "controller_fixture.h"
 #include "gtest/gtest.h"
 #include "server/controller/barrier_call.h"
-#include "server/controller/controller_client.h"
 
 namespace jangada::server {
 namespace {
 
 class ReadBarrierTest : public ControllerTest {
  protected:
-  enum class Program : uint8_t { kThisOne, kWithoutBarrier };
   using Methods = std::vector<std::string>;
 
   /// Node 1 leads, and notes the calls that it gets.
-  void BootWithLeaderOf(Program program) {
+  void BootAndNoteCalls() {
     BootThree();
-    network_.SetHandler(NodeId(1), [this, program](NodeId from, const PeerCall& call, auto reply) {
+    network_.SetHandler(NodeId(1), [this](NodeId from, const PeerCall& call, auto reply) {
       methods_.push_back(call.method);
-      if (program == Program::kWithoutBarrier && call.method != kControllerRequestMethod) {
-        return reply(Error{ErrorCode::kUnsupportedVersion, "this node knows no such call"});
-      }
       node(1).controller->OnPeerCall(from, call, std::move(reply));
     });
   }
@@ -58,15 +52,9 @@ class ReadBarrierTest : public ControllerTest {
 };
 
 TEST_F(ReadBarrierTest, ALaggingNodeWaitsForItsLog) {
-  BootWithLeaderOf(Program::kThisOne);
+  BootAndNoteCalls();
   ExpectThatALaggingNodeWaitsForItsLog();
   EXPECT_EQ(methods_, Methods{kReadBarrierMethod});
-}
-
-TEST_F(ReadBarrierTest, ALeaderOfAnOlderProgramIsAskedForADryRun) {
-  BootWithLeaderOf(Program::kWithoutBarrier);
-  ExpectThatALaggingNodeWaitsForItsLog();
-  EXPECT_EQ(methods_, (Methods{kReadBarrierMethod, kControllerRequestMethod}));
 }
 
 TEST_F(ReadBarrierTest, ALeaderThatWasReplacedLetsNoNodePass) {

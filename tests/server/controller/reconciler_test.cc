@@ -133,7 +133,6 @@ TEST_F(ReconcilerTest, ADeletedTopicIsErased) {
 
 TEST_F(ReconcilerTest, ATopicInTheTrashRunsUntilItIsPurged) {
   const record::CreateTopic topic = MakeTopic("t", {Nodes({1, 2, 3})});
-  MustApply(record::SetFeatureLevel{kTrashFeatureLevel}, &metadata_);
   MustApply(topic, &metadata_);
   Make({GroupId(1)});
   ApplyRecord(record::TrashTopic{"t", topic.id, 1});

@@ -5,6 +5,7 @@
 #include "base/coding.h"
 #include "fakes.h"
 #include "gtest/gtest.h"
+#include "server/controller/bootstrap.h"
 #include "server/security/security_state.h"
 
 namespace jangada::server {
@@ -87,9 +88,7 @@ TEST(Records, OnlyAnAclThatWasSetAsARangeIsOneAfterACheckpoint) {
   renewed.resource_name = "b";
   renewed.set_as_range = true;
   const record::Command command{1, record::AlterAcls{{old, renewed}, {}}};
-  EXPECT_FALSE(record::EncodeFor(kAclRangeFeatureLevel - 1, command).ok());
   ClusterMetadata metadata = MakeCluster({1});
-  metadata.feature_level = kAclRangeFeatureLevel;
   MustApply(record::DecodeCommand(record::EncodeCommand(command).view())->body, &metadata);
   const auto back = record::DecodeMetadata(record::EncodeMetadata(metadata).view());
   const std::vector<security::Acl> acls = back->security->acls->Find({});
@@ -209,6 +208,15 @@ TEST(Records, AFieldThatWeDoNotKnowIsRefusedAtAnyDepth) {
   const Result<record::Command> command = record::DecodeCommand(bytes);
   ASSERT_FALSE(command.ok());
   EXPECT_EQ(command.error().code, ErrorCode::kUnsupportedVersion);
+}
+
+TEST(Records, TheStoredBootstrapSurvivesItsBytes) {
+  const auto seed_nodes = MakeSeedNodes({1, 2, 3});
+  const auto back = DecodeBootstrap(EncodeBootstrap(seed_nodes));
+  ASSERT_TRUE(back.ok());
+  EXPECT_EQ(*back, seed_nodes);
+  EXPECT_TRUE(DecodeBootstrap(EncodeBootstrap({}))->empty());
+  EXPECT_FALSE(DecodeBootstrap("\x07stranger").ok());
 }
 
 TEST(Records, BytesThatNoVersionWroteAreCorrupt) {

@@ -60,14 +60,10 @@ TEST(Requests, EveryKindSurvivesItsBytesAndMutilatedOnesAreRefused) {
   EXPECT_FALSE(request::DecodeRequest(unknown_kind).ok());
 }
 
-TEST(Requests, NamedKafkaListenersAreRegisteredOnlyFromTheirFeatureLevelOn) {
+TEST(Requests, NamedKafkaListenersAreRegistered) {
   NodeInfo node = MakeNode(1);
-  const Bytes without = request::EncodeRequest(request::RegisterNode{{}, node});
   node.kafka_listeners = {{"outside", {"example.org", 19092}}};
-  EXPECT_EQ(request::EncodeRequest(request::RegisterNode::For(kSecurityFeatureLevel - 1, node)),
-            without);
-  const Bytes with =
-      request::EncodeRequest(request::RegisterNode::For(kSecurityFeatureLevel, node));
+  const Bytes with = request::EncodeRequest(request::RegisterNode{{}, node});
   EXPECT_EQ(std::get<request::RegisterNode>(request::DecodeRequest(with.view()).value()).node,
             node);
 }

@@ -14,7 +14,7 @@ constexpr int64_t kGiB = 1 << 30;
 
 class TrashTest : public testing::Test {
  protected:
-  TrashTest() { MustApply(record::SetFeatureLevel{kTrashFeatureLevel}, &metadata_); }
+  TrashTest() { MustApply(record::SetFeatureLevel{kFloorFeatureLevel}, &metadata_); }
 
   Uuid CreateAndDelete(const std::string& name, int64_t at_ms,
                        const Assignment& assignment = {Nodes({1, 2, 3})}) {
@@ -123,8 +123,7 @@ TEST_F(TrashTest, TheOldestMakeWayForLivePartitionsAtTheClustersLimit) {
 
 class TrashRequestTest : public ControllerTest {
  protected:
-  void BootAtLevel(uint32_t level) {
-    for (const int id : {1, 2, 3}) levels_[NodeId(id)] = level;
+  void BootWithTrash() {
     BootThree();
     node(1).trash = {.retention_ms = 1'000, .clock_agreed = true};
   }
@@ -139,19 +138,8 @@ class TrashRequestTest : public ControllerTest {
   const ClusterMetadata& metadata() { return *node(2).metadata; }
 };
 
-TEST_F(TrashRequestTest, NothingOfItIsUsedWhileNodesMayGoBackToAnOlderProgram) {
-  BootAtLevel(kTrashFeatureLevel - 1);
-  CreateAndDelete("t", Nodes({1, 2, 3}));
-  EXPECT_EQ(metadata().FindGroup(GroupId(1)), nullptr);
-  for (const int at : {1, 2}) {  // the leader, and a node that takes it for an older program
-    const Status set = Submit(request::AlterClusterConfigs{{}, {{"log.level", "warn"}}}, at);
-    ASSERT_FALSE(set.ok());
-    EXPECT_NE(set.error().message.find("finalize-upgrade"), std::string::npos) << set.error();
-  }
-}
-
 TEST_F(TrashRequestTest, TheLeaderWaitsForSpaceToComeBackBeforeItPurgesMore) {
-  BootAtLevel(kNewestFeatureLevel);
+  BootWithTrash();
   CreateAndDelete("a", Nodes({3}));
   CreateAndDelete("b", Nodes({3}));
   node(1).trash.nodes[NodeId(3)] = {.live = true, .condition = {.disk_total_bytes = kGiB}};
@@ -162,7 +150,7 @@ TEST_F(TrashRequestTest, TheLeaderWaitsForSpaceToComeBackBeforeItPurgesMore) {
 }
 
 TEST_F(TrashRequestTest, OnlyWhatWouldBlockARemovalIsPurgedWithIt) {
-  BootAtLevel(kNewestFeatureLevel);
+  BootWithTrash();
   const Uuid lost = CreateAndDelete("lost", Nodes({3}));
   const Uuid kept = CreateAndDelete("kept", Nodes({1, 2, 3}));
   ASSERT_TRUE(CreateTopic(2, {.name = "live", .assignment = {Nodes({3})}}).ok());

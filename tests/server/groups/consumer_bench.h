@@ -46,8 +46,6 @@ class ConsumerBench : public ::testing::Test {
   static constexpr int64_t kSecond = GroupsCluster::kSecond;
   static constexpr int64_t kRebalanceMs = 20'000;
 
-  ConsumerBench() { cluster_.SetFeatureLevel(kConsumerProtocolFeatureLevel); }
-
   Consumer& Add(const std::string& id, std::vector<std::string> topics = {"t"}) {
     return consumers_.emplace_back(Consumer{.says = {.group = "g",
                                                      .member_id = id,

@@ -380,12 +380,6 @@ TEST_F(ConsumerGroupTest, MembersAndPatternsAreBounded) {
   EXPECT_THAT(first_.last.message, HasSubstr("groups.max_members"));
 }
 
-TEST_F(ConsumerGroupTest, BelowItsFeatureLevelTheProtocolIsRefusedAtOnce) {
-  cluster_.SetFeatureLevel(kConsumerProtocolFeatureLevel - 1);
-  EXPECT_EQ(Beat(first_), kNotEnabled);
-  EXPECT_THAT(first_.last.message, HasSubstr("group.protocol=classic"));
-}
-
 // ---- classic members ----
 
 class RollingChange : public ConsumerBench, public ::testing::WithParamInterface<Consumer::Kind> {

@@ -37,7 +37,6 @@ TEST(ConsumerGroupRecords, TheCommandsEncodingDoesNotChange) {
   EXPECT_EQ(EncodeCommand(change).ToString(),
             "\2\x12\1g\2\0\0\4\0\5range\0\0\0\0\4\1a\0\1b\2\0\0\0\0\0\0\0\2\1t\0\0\0\0\0\0\2"s +
                 std::string(16, '\0') + "\6\4\0\0"s);
-  EXPECT_EQ(LevelOf(change), kConsumerProtocolFeatureLevel);
 }
 
 }  // namespace

@@ -8,7 +8,6 @@
 #include <algorithm>
 
 #include "base/troubles.h"
-#include "server/cluster/feature_level.h"
 #include "server/groups/consumer_protocol.h"
 #include "tests/seeds.h"
 #include "tests/server/groups/group_bench.h"
@@ -305,26 +304,8 @@ TEST(Coordinator, AFullShardTakesNoNewcomersAndServesThoseThatAreThere) {
   EXPECT_EQ(cluster.JoinAlone(leader, "filler-0").error, GroupError::kNone) << "it was restarted";
 }
 
-TEST(Coordinator, BeforeOwnersAreLoggedAFullShardRefusesEveryUser) {
-  GroupsCluster cluster;
-  cluster.SetFeatureLevel(kOwnersFeatureLevel - 1);
-  const int leader = cluster.AwaitLeader();
-  cluster.AddTopic("wide", 300);
-  for (int i = 0; i < 20; ++i) {
-    CommitOffsets commit{.member = {.group = "filler-" + std::to_string(i)}, .owner = "User:alice"};
-    for (int32_t p = 0; p < 300; ++p) {
-      commit.offsets.push_back({.where = {"wide", p}, .metadata = std::string(4096, 'm')});
-    }
-    cluster.Await<OffsetErrors>([&](Callback<OffsetErrors> done) {
-      cluster.at(leader).Commit(std::move(commit), std::move(done));
-    });
-  }
-  EXPECT_LT(cluster.at(leader).state().bytes(), kMaxShardBytes + (2 << 20));
-}
-
 TEST(Coordinator, AUserWhoseJoinIsRefusedDoesNotTakeTheGroupOver) {
   GroupsCluster cluster;
-  cluster.SetFeatureLevel(kOwnersFeatureLevel);
   const int leader = cluster.AwaitLeader();
   const auto join = [&](const std::string& owner, const std::string& protocol_type) {
     JoinGroup asks = GroupsCluster::Asks("g");

@@ -187,10 +187,6 @@ void GroupsCluster::UndeleteTopic(const std::shared_ptr<const TopicInfo>& topic)
   });
 }
 
-void GroupsCluster::SetFeatureLevel(uint32_t level) {
-  ChangeMetadata([level](ClusterMetadata* metadata) { metadata->feature_level = level; });
-}
-
 void GroupsCluster::ChangeAcls() {
   ChangeMetadata([](ClusterMetadata* metadata) {
     metadata->security = std::make_shared<const security::SecurityState>();

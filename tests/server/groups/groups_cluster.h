@@ -70,7 +70,6 @@ class GroupsCluster {
   void TrashTopic(const std::string& name);
   void UndeleteTopic(const std::shared_ptr<const TopicInfo>& topic);
   const ClusterMetadata& metadata() const { return *metadata_; }
-  void SetFeatureLevel(uint32_t level);
   /// The metadata says that they are others now.
   void ChangeAcls();
   /// This node hears of no change of topics until it is told to.

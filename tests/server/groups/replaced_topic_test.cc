@@ -14,8 +14,6 @@ namespace {
 
 class ReplacedTopicTest : public ConsumerBench {
  protected:
-  ReplacedTopicTest() { cluster_.SetFeatureLevel(kAssignedTopicsFeatureLevel); }
-
   void Replace() {
     cluster_.RemoveTopic("t");
     cluster_.AddTopic("t", 4);
@@ -95,16 +93,6 @@ TEST_F(ReplacedTopicTest, AClassicMemberBesideOthersIsFenced) {
   ASSERT_TRUE(Settles(5));
   Replace();
   EXPECT_EQ(CommitAs(classic), GroupError::kIllegalGeneration);
-}
-
-TEST_F(ReplacedTopicTest, ALowerFeatureLevelFencesTooAndLogsNoIds) {
-  cluster_.SetFeatureLevel(kAssignedTopicsFeatureLevel - 1);
-  const Consumer& consumer = AddClassic("m", Consumer::Kind::kEager);
-  ASSERT_TRUE(Settles());
-  EXPECT_TRUE(cluster_.leader().state().Find("g")->assigned_topics.empty());
-  KillCoordinator();
-  Replace();
-  EXPECT_EQ(CommitAs(consumer), GroupError::kUnknownMember);
 }
 
 TEST_F(ReplacedTopicTest, ACheckpointKeepsTheIdsOfAssignedTopics) {

@@ -10,7 +10,7 @@ jangada_test(node_tests
 jangada_test_without_tsan(node_tests
   SOURCES checks/catch_up_check_test.cc checks/checks_test.cc drain/stop_obstacle_test.cc empty_node_test.cc
     fresh_node_test.cc identity/rollback_guard_test.cc identity/saved_identity_test.cc node_sizes_test.cc
-    peers/catch_up_notice_test.cc peers/clock_watch_test.cc peers/peer_directory_test.cc peers/peer_dispatcher_test.cc
+    peers/clock_watch_test.cc peers/peer_directory_test.cc peers/peer_dispatcher_test.cc
     peers/cut_off_watch_test.cc peers/link_watch_test.cc peers/status_publisher_test.cc
     positional_messages_test.cc process/memory_trimmer_test.cc upkeep/eraser_test.cc
     upkeep/scrubber_test.cc identity/second_cluster_guard_test.cc ../../fuzz/instant_broker.cc

@@ -113,6 +113,7 @@ MemoryCluster::MemoryCluster(const Options& options)
     machine.config.cluster.seed_nodes = seed_nodes;
     // They have found each other already: that takes half a second, and has tests of its own.
     machine.identity.seed_disks = EncodeBootstrap(disks);
+    machine.identity.feature_level = kNewestFeatureLevel;
     options.configure(machine.config);
   }
   // Node 1 last: it stands for election at once, and the others can vote by then.

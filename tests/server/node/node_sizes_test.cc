@@ -2,22 +2,14 @@
 
 #include <gtest/gtest.h>
 
-#include "server/cluster/feature_level.h"
-
 namespace jangada::server {
 namespace {
 
 TEST(NodeSizes, TheDefaultShardsAreAPowerOfTwoUpToEight) {
   for (const auto& [cores, shards] :
        {std::pair{1U, 1U}, {3U, 2U}, {6U, 4U}, {12U, 8U}, {96U, 8U}}) {
-    for (const uint32_t level : {0U, kNewestFeatureLevel}) {
-      EXPECT_EQ(CountShards({}, {.processors = cores}, level).shards, shards);
-    }
+    EXPECT_EQ(CountShards({}, {.processors = cores}).shards, shards);
   }
-}
-
-TEST(NodeSizes, BesideOlderProgramsANodeKeepsAShardForEachCore) {
-  EXPECT_EQ(CountShards({}, {.processors = 12}, kHeartbeatLanesFeatureLevel - 1).shards, 12U);
 }
 
 TEST(NodeSizes, CoresAddNothingThatLittleMemoryCannotHold) {

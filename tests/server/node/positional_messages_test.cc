@@ -107,7 +107,8 @@ class Sample {
   static void Trailing(std::map<NodeId, int64_t>& /*last_tails*/) {}
   /// So does the user who changes a queue.
   static void Trailing(Requester& /*requester*/) {}
-  void IgnoreRest() {}
+  /// And the level in the answer to a probe.
+  static void Trailing(std::vector<uint32_t>& /*feature_level*/) {}
 
  private:
   template <class T>

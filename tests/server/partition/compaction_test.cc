@@ -156,7 +156,7 @@ TEST(Compaction, ALogMayStartInsideAGap) {
   const int leader = cluster.AwaitLeader();
   ASSERT_EQ(cluster.DeleteRecords(leader, 2).value(), 2);
   Status dropped = Error{ErrorCode::kTimeout, "not yet"};
-  cluster.partition(leader).replica().DropDeleted(true, [&](const Status& s) { dropped = s; });
+  cluster.partition(leader).replica().DropDeleted([&](const Status& s) { dropped = s; });
   ASSERT_TRUE(cluster.RunUntil([&] { return dropped.ok(); }));
   EXPECT_EQ(cluster.Served(2), Lines{"4 a=4"});
   EXPECT_EQ(cluster.Read(leader, 1).error().code, ErrorCode::kOffsetOutOfRange);

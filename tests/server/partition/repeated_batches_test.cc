@@ -171,7 +171,7 @@ TEST(RepeatedBatches, ErasedRecordsOfABatchDoNotDifferAndTheRestIsCompared) {
   cluster.DeleteRecords(1, 2).value();
   cluster.RunFor(TestCluster::kSecond);
   Status erased = Error();
-  cluster.partition(1).replica().DropDeleted(true, [&](const Status& done) { erased = done; });
+  cluster.partition(1).replica().DropDeleted([&](const Status& done) { erased = done; });
   ASSERT_TRUE(cluster.RunUntil([&] { return erased.ok(); }));
   EXPECT_TRUE(cluster.Produce(Numbered(0, {"a", "b", "c"}))->duplicate);
   EXPECT_EQ(RefusalOf(cluster, Numbered(0, {"a", "b", "x"})), kSequenceReused);

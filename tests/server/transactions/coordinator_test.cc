@@ -251,20 +251,6 @@ TEST(Transactions, AnUndeletedTopicJoinsNoTransactionBeforeItHasTheLastMarker) {
   EXPECT_EQ(cluster.ReadCommitted(kSecond), Values{"b"});
 }
 
-TEST(Transactions, BeforeAnUpgradeIsFinalizedAnIdThatWaitsForADeletedTopicSaysSo) {
-  Cluster cluster({.feature_level = kConsumerProtocolFeatureLevel});
-  const Producer producer = CommitWithSecondCutOff(cluster, /*v2=*/true);
-  cluster.SetSecondDeleted(true);
-  cluster.RunFor(10 * kSecondUs);
-  const Error refusal = cluster.TryInit({"x", 1'000}).error();
-  EXPECT_EQ(refusal.code, ErrorCode::kThrottled);
-  EXPECT_NE(refusal.message.find("jangada topic trash"), std::string::npos);
-  const TransactionDescription described = Describe(cluster, "x").value();
-  EXPECT_EQ(described.producer, producer.identity) << "the refusal has spent no epoch";
-  EXPECT_EQ(described.participant_count, 1U);
-  EXPECT_TRUE(described.participants.empty());
-}
-
 TEST(Transactions, NeitherAnElectionNorAWrongDateMovesATimeOut) {
   Cluster cluster;
   Producer producer = cluster.Init("x", true, 10'000);
@@ -404,12 +390,6 @@ TEST(Transactions, ACoordinatorThatIsFullOfOpenTransactionsAsksToTryAgain) {
                   }))
                   .ok());
   EXPECT_EQ(CodeOf(cluster.Produce(small, kFirst, {"a"})), ErrorCode::kThrottled);
-}
-
-TEST(Transactions, TheTableKeepsItsSizeUntilUsersHaveShares) {
-  Cluster cluster({.max_bytes = 2'000, .feature_level = kOwnersFeatureLevel - 1});
-  for (char letter = 'a'; letter < 'f'; ++letter) cluster.Init(std::string(1'000, letter));
-  EXPECT_EQ(cluster.coordinator().table().ids().size(), 5U);
 }
 
 TEST(Transactions, AnIdleIdIsForgottenAndAnOpenOneIsNot) {

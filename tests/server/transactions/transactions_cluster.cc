@@ -131,7 +131,6 @@ struct TransactionsCluster::Node final : Transport, ReplicaObserver, Coordinator
 TransactionsCluster::TransactionsCluster(const Options& options) : options_(options) {
   ClusterMetadata metadata;
   metadata.version = 1;
-  metadata.feature_level = options.feature_level;
   TopicInfo topic;
   topic.name = "t";
   for (const GroupId group : {kFirst, kSecond}) {
@@ -212,7 +211,6 @@ void TransactionsCluster::HoldProducerIds(bool hold) {
 void TransactionsCluster::SetSecondDeleted(bool deleted) {
   ClusterMetadata metadata;
   metadata.version = metadata_->version + 1;
-  metadata.feature_level = metadata_->feature_level;
   for (const GroupId group : {kFirst, kSecond}) {
     TopicInfo topic;
     topic.name = group == kFirst ? "t" : "scratch";

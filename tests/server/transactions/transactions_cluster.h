@@ -53,7 +53,6 @@ class TransactionsCluster {
     size_t max_bytes = 16 << 20;
     int64_t id_retention_ms = 86'400'000;
     size_t checkpoint_every_bytes = 1 << 20;
-    uint32_t feature_level = kNewestFeatureLevel;
   };
 
   explicit TransactionsCluster(const Options& options);

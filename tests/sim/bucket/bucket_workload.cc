@@ -106,7 +106,6 @@ void BucketWorkload::Impl::Sometime(int64_t within_us, std::function<void()> tas
                        });
 }
 
-/// It is refused until the upgrade is finalized.
 void BucketWorkload::Impl::SetTiering(const std::string& topic, bool tiers) {
   AskAnyNode<Unit>(
       [topic, tiers](SimNode& node, Callback<Result<Unit>> reply) {

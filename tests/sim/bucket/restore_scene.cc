@@ -8,7 +8,6 @@
 #include "server/backup/backup_admin.h"
 #include "server/cluster/feature_level.h"
 #include "tests/sim/bucket/restored_state.h"
-#include "tests/sim/finalization.h"
 
 namespace jangada::sim {
 
@@ -85,7 +84,6 @@ Status RestoreScene::FoundCluster() {
                                        original_.context.reached, &bucket_, kFirstNewClient);
   director_ = std::make_unique<Director>(*cluster_, Random(random_.Next()));
   for (const NodeId id : cluster_->ids()) cluster_->node(id).Start();
-  FinalizeUpgrade(*cluster_, Random(random_.Next()));
   return director_->Await([this] {
     const bool is_ready = cluster_->Metadata()->feature_level == server::kNewestFeatureLevel;
     return is_ready ? "" : "no new cluster comes to be";

@@ -232,41 +232,5 @@ TEST_F(IsolationTest, AHundredMebibytesOfAbortedRecordsNeitherEndNorStallAReader
   EXPECT_EQ(fetched_.records(0).value(), "committed");
 }
 
-/// A leader of a release without transactions, whose partition is empty and ends at offset 9.
-class OlderLeader final : public v1::Log::Service {
-  grpc::Status Fetch(grpc::ServerContext*, const v1::FetchRequest* request,
-                     v1::FetchResponse* response) override {
-    EXPECT_EQ(request->isolation(), kCommitted) << "it gives an unset one another meaning";
-    response->set_next_offset(request->offset());
-    response->set_high_watermark(9);
-    return grpc::Status::OK;
-  }
-  grpc::Status ListOffsets(grpc::ServerContext*, const v1::ListOffsetsRequest* request,
-                           v1::ListOffsetsResponse* response) override {
-    EXPECT_EQ(request->isolation(), kCommitted);
-    response->add_answers()->set_offset(request->queries(0).at() == v1::OFFSET_AT_LATEST ? 9 : 8);
-    return grpc::Status::OK;
-  }
-};
-
-TEST_F(IsolationTest, AtAnOlderLeaderEverythingIsStable) {
-  OlderLeader older;
-  int port = 0;
-  grpc::ServerBuilder builder;
-  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-  const auto server = builder.RegisterService(&older).BuildAndStart();
-  SetGrpcPort(NodeId(2), static_cast<uint16_t>(port));
-
-  EXPECT_EQ(Fetch(1, kUnset, 9), "next 9");
-  EXPECT_EQ(fetched_.last_stable_offset(), 9);
-  EXPECT_EQ(List(1, kUnset, v1::OFFSET_AT_LATEST).offset(), 9);
-  EXPECT_EQ(List(1, kCommitted, v1::OFFSET_AT_LATEST).records_end_offset(), 9);
-  EXPECT_EQ(List(1, kCommitted, v1::OFFSET_AT_MAX_TIMESTAMP).offset(), 8);
-  EXPECT_FALSE(List(1, kCommitted, v1::OFFSET_AT_MAX_TIMESTAMP).has_last_stable_offset());
-  v1::ListTransactionsResponse listed;
-  ASSERT_TRUE(Call(1, &Stub::List, v1::ListTransactionsRequest(), &listed).ok());
-  EXPECT_TRUE(listed.silent_node_ids().empty());
-}
-
 }  // namespace
 }  // namespace jangada::server::testing

@@ -59,9 +59,9 @@ TEST_F(GroupApiTest, AHeartbeatSaysOnlyWhatHasChangedAndVersionOneBringsItsOwnId
   EXPECT_FALSE(asked.rebalance_timeout_ms || asked.topics || asked.pattern || asked.owned);
   EXPECT_EQ(Ask(ConsumerGroupHeartbeatRequest{"g"}, 0).member_id, "m");
   EXPECT_EQ(Ask(ConsumerGroupHeartbeatRequest{"g"}, 1).error_code, Code::kInvalidRequest);
-  groups().reconcile.answer = {GroupError::kNotEnabled, "why"};
+  groups().reconcile.answer = {GroupError::kUnsupportedAssignor, "why"};
   const auto refused = Ask(ConsumerGroupHeartbeatRequest{"g", "m"}, 1);
-  EXPECT_EQ(refused.error_code, Code::kUnsupportedVersion);
+  EXPECT_EQ(refused.error_code, Code::kUnsupportedAssignor);
   EXPECT_EQ(refused.error_message, "why");
 }
 

@@ -74,10 +74,10 @@ TEST_F(KafkaRacks, ReadersWithOneAddressAndClientIdAreEachSentOnAtOnce) {
   connection_ = nullptr;
 }
 
-TEST_F(KafkaRacks, NoReaderIsSentToANodeThatIsGoneOrRunsAnOlderProgram) {
+TEST_F(KafkaRacks, NoReaderIsSentToANodeThatIsGoneOrDrained) {
   LeadAt(NodeId(1));
   broker_.SetDead(NodeId(2));
-  broker_.SetCondition(NodeId(3), {.feature_level = kFollowerReadsFeatureLevel - 1});
+  broker_.SetCondition(NodeId(3), {.draining = true});
   EXPECT_GT(BytesOf(Fetch("r2")), 0U);
   EXPECT_GT(BytesOf(Fetch("r3")), 0U);
 }

@@ -114,7 +114,7 @@ class KafkaTransactions : public DispatchFixture {
   }
 };
 
-TEST_F(KafkaTransactions, TheirVersionIsToldFromTheirFeatureLevelOn) {
+TEST_F(KafkaTransactions, TheirVersionIsToldEvenByANodeThatReplaysAnOldLog) {
   const ApiVersionsRequest request{"test", "1"};
   const ApiVersionsResponse told = Ask(request, 3);
   ASSERT_EQ(told.finalized_features.size(), 4U);
@@ -127,10 +127,10 @@ TEST_F(KafkaTransactions, TheirVersionIsToldFromTheirFeatureLevelOn) {
   EXPECT_EQ(told.finalized_features_epoch, kNewestFeatureLevel);
 
   const auto older = std::make_shared<ClusterMetadata>(*cluster_.metadata());
-  older->feature_level = kTransactionsFeatureLevel - 1;
+  older->feature_level = kFirstFeatureLevel;
   broker_.SetMetadata(older);
-  EXPECT_THAT(Ask(request, 3).finalized_features, IsEmpty());
-  EXPECT_FALSE(Ask(request, 3).finalized_features_epoch);
+  EXPECT_EQ(Ask(request, 3).finalized_features.size(), 4U);
+  EXPECT_EQ(Ask(request, 3).finalized_features_epoch, kFloorFeatureLevel);
 }
 
 TEST_F(KafkaTransactions, TheirTopicIsInternalAndNoClientMakesIt) {

@@ -122,7 +122,7 @@ TEST_F(CatchUpCheckTest, ADeletedTopicWithoutALeaderDelaysReadinessOnlyForAWhile
   EXPECT_EQ(Look(/*ready=*/false), 0U);
 }
 
-TEST_F(CatchUpCheckTest, AnOlderLeaderThatCannotAnswerAboutTheTrashIsNotWaitedFor) {
+TEST_F(CatchUpCheckTest, APartitionThatWasJustPurgedIsNotWaitedFor) {
   Place(/*in_trash=*/true);
   error_ = ErrorCode::kUnknownTopic;
   Look(/*ready=*/false);

@@ -23,7 +23,7 @@ TEST(SavedIdentity, SeedNodesAndClusterComeBackAfterARestart) {
     ASSERT_TRUE(folder.ok());
     SavedIdentity keeper(**folder);
     EXPECT_TRUE(keeper.Get().IsEmpty());
-    ASSERT_TRUE(keeper.SaveBootstrap(seed_nodes).ok());
+    ASSERT_TRUE(keeper.SaveBootstrap(seed_nodes, kNewestFeatureLevel).ok());
     ASSERT_TRUE(keeper.SaveCluster(cluster).ok());
     EXPECT_EQ(keeper.Get().seed_disks, seed_nodes);
   }
@@ -44,11 +44,13 @@ TEST(SavedFeatureLevel, IsWrittenWhenItRisesAndKeepsOlderProgramsOut) {
     saved.push_back(meta);
     return Status();
   });
-  for (const uint32_t level : {1U, 2U, 3U, 3U, 1U, kNewestFeatureLevel + 1}) {
+  for (const uint32_t level :
+       {1U, kFloorFeatureLevel, kFloorFeatureLevel, 1U, kNewestFeatureLevel + 1}) {
     ASSERT_TRUE(identity.SaveFeatureLevel(level).ok());
   }
   ASSERT_EQ(saved.size(), 2u);
-  EXPECT_EQ(saved[0].feature_level, 3u);
+  EXPECT_EQ(saved[0].feature_level, kFloorFeatureLevel);
+  EXPECT_EQ(identity.Get().feature_level, kNewestFeatureLevel + 1);
   EXPECT_TRUE(CheckFeatureLevel(saved[0]).ok());
   EXPECT_FALSE(CheckFeatureLevel(saved[1]).ok());
 }

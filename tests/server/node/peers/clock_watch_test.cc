@@ -64,10 +64,10 @@ TEST_F(ClockWatchTest, NothingIsAgreedUntilAMajorityWasHeard) {
   EXPECT_EQ(date_.NowMs(executor_), executor_.WallNowMs());
 }
 
-TEST_F(ClockWatchTest, TheDeadAndOlderProgramsSayNothing) {
+TEST_F(ClockWatchTest, TheDeadSayNothing) {
   NodeView dead = Live(0);
   dead.live = false;
-  Look({{NodeId(2), dead}, {NodeId(3), {.live = true, .condition = {}}}});
+  Look({{NodeId(2), dead}, {NodeId(3), dead}});
   EXPECT_FALSE(date_.IsAgreed(executor_));
 }
 

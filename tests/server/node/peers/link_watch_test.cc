@@ -8,7 +8,6 @@
 #include <set>
 
 #include "base/random.h"
-#include "server/cluster/feature_level.h"
 
 namespace jangada::server {
 namespace {
@@ -50,7 +49,6 @@ class LinkWatchTest : public ::testing::Test {
         watch.OnEcho({NodeId(peer), now_us - took_us, now_us, took_us < kLostUs});
       NodeStatus status;
       status.from = NodeId(peer);
-      status.condition.feature_level = kBadLinkFeatureLevel - (peer == older_ ? 1 : 0);
       status.condition.link_stalls = other.reported_stalls();
       if (took_us < kLostUs) watch.OnStatus(status, now_us);
     }
@@ -79,7 +77,6 @@ class LinkWatchTest : public ::testing::Test {
   }
 
   int64_t second_ = 100;
-  int older_ = 0;
   int lagging_ = 0;
   std::function<int64_t(int, int)> round_trip_us_;
   std::function<bool(int, int)> is_steady_ = [](int, int) { return true; };
@@ -167,15 +164,6 @@ TEST_F(LinkWatchTest, CatchingUpAfterAStartExcusesStallsButNotForEver) {
   LoseAt({3});
   EXPECT_EQ(Run(120), Ids{});
   EXPECT_EQ(Run(15), Ids{3});
-}
-
-TEST_F(LinkWatchTest, NobodyIsBadBesideAnOlderProgram) {
-  older_ = 1;
-  Start(5);
-  LoseAt({3});
-  EXPECT_EQ(Run(60), Ids{});
-  older_ = 0;
-  EXPECT_EQ(Run(5), Ids{3});
 }
 
 }  // namespace

@@ -36,6 +36,7 @@ class PeerRouterTest : public ::testing::Test {
     peer.cluster_id = cluster_;
     peer.node = NodeId(2);
     peer.disk_id = Id();
+    peer.feature_level = kNewestFeatureLevel;
     return peer;
   }
 

@@ -5,7 +5,6 @@
 
 #include <optional>
 
-#include "server/cluster/feature_level.h"
 #include "storage/record_batch/record_batch.h"
 #include "tests/server/partition/test_cluster.h"
 
@@ -88,13 +87,8 @@ TEST_F(EraserTest, APassThatLeavesAReplicaOutPromisesNothingAndIsRepeated) {
   EXPECT_EQ(eraser().state().error, "");
 }
 
-TEST_F(EraserTest, DeletedRecordsOfTheFirstBatchAreBlankedFromTheirFeatureLevelOn) {
+TEST_F(EraserTest, DeletedRecordsOfTheFirstBatchAreBlanked) {
   cluster_.DeleteRecords(1, 2).value();
-  EraseNow();
-  EXPECT_EQ(FirstValue(), "a");
-  auto metadata = std::make_shared<server::ClusterMetadata>();
-  metadata->feature_level = server::kRepairFeatureLevel;
-  metadata_.Set(std::move(metadata));
   EraseNow();
   EXPECT_EQ(FirstValue(), "blank");
   EXPECT_EQ(cluster_.ReadAll(1, 2).value(), (std::vector<std::string>{"c", "d"}));
