@@ -213,15 +213,14 @@ bool IsAnyReplicaLeaving(const ClusterMetadata& metadata) {
   });
 }
 
-/// The members that are no candidates only because they are down, drained or being stopped.
+/// The members that are no candidates only because they are down, drained or being stopped. A seed
+/// node that died before it registered is among them: a new cluster must work without it.
 std::vector<Candidate> UnfitMembers(const ClusterMetadata& metadata,
                                     const std::vector<Candidate>& candidates) {
   std::vector<NodeId> unfit;
   for (const auto& [id, node] : metadata.nodes) {
-    // A seed node has its disk's id from the bootstrap, but no rack until it registers.
-    const bool has_registered = node.grpc.port != 0 || node.http.port != 0;
     const bool is_fit = std::ranges::count(candidates, id, &Candidate::node) > 0;
-    if (has_registered && !is_fit && !metadata.IsLost(node.disk_id)) unfit.push_back(id);
+    if (!is_fit && !metadata.IsLost(node.disk_id)) unfit.push_back(id);
   }
   return Candidates(metadata, unfit);
 }

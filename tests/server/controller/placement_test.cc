@@ -186,7 +186,7 @@ TEST(Placement, UnfitNodesShareTheirReplicasAndAddARack) {
   EXPECT_EQ(Count(placed.value()).replicas, expected);
 }
 
-TEST(Placement, ANodeThatIsUnregisteredLeavingOrWithoutItsDiskGetsNoReplica) {
+TEST(Placement, ANodeThatNeverStartedIsLeavingOrIsWithoutItsDiskGetsNoReplica) {
   const auto refusal = [](const auto& change) {
     ClusterMetadata metadata = ClusterOf(3, 0);
     change(metadata, metadata.nodes.at(NodeId(3)));
@@ -195,7 +195,7 @@ TEST(Placement, ANodeThatIsUnregisteredLeavingOrWithoutItsDiskGetsNoReplica) {
   };
   EXPECT_NE(refusal([](auto&, NodeInfo& node) { node.disk_id = {}; }).find("only 2 have joined"),
             std::string::npos);
-  EXPECT_NE(refusal([](auto&, NodeInfo& node) { node.grpc = {}; }), "");
+  EXPECT_EQ(refusal([](auto&, NodeInfo& node) { node.grpc = {}; }), "") << "a seed node has a disk";
   EXPECT_NE(refusal([](auto&, NodeInfo& node) { node.removing = true; }), "");
   EXPECT_NE(refusal([](auto& all, NodeInfo& node) { all.lost_disks = {node.disk_id}; }), "");
 }
