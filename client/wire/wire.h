@@ -48,9 +48,8 @@ struct Fetched {
   int64_t next_offset = 0;
   int64_t high_watermark = 0;
   int64_t log_start_offset = 0;
-  bool may_have_holes = false;  // the node knows transactions, and perhaps compaction
   std::string topic_id = {};
-  std::string cluster_id = {};  // the same
+  std::string cluster_id = {};
 };
 
 /// A pipelined produce to one node. Dropping it cancels what is under way; no callback comes after

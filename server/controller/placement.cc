@@ -189,8 +189,8 @@ class Load {
 /// A partition with fewer would have no majority if a new node failed.
 constexpr size_t kLeastReplicasToReplace = 3;
 
-/// The replicas that took the place of a removed node. Where that was not recorded (below
-/// kStandInFeatureLevel), those that are older than the partition, yet not among its first voters.
+/// The replicas that took the place of a removed node. Where an older release did not record
+/// that, those that are older than the partition, yet not among its first voters.
 std::vector<NodeId> StandIns(const ClusterMetadata& metadata, const PartitionInfo& partition) {
   if (partition.replicas.size() < kLeastReplicasToReplace) return {};
   if (!partition.stand_ins.empty()) return partition.stand_ins;
@@ -213,15 +213,14 @@ bool IsAnyReplicaLeaving(const ClusterMetadata& metadata) {
   });
 }
 
-/// The members that are no candidates only because they are down, drained or being stopped.
+/// The members that are no candidates only because they are down, drained or being stopped. A seed
+/// node that died before it registered is among them: a new cluster must work without it.
 std::vector<Candidate> UnfitMembers(const ClusterMetadata& metadata,
                                     const std::vector<Candidate>& candidates) {
   std::vector<NodeId> unfit;
   for (const auto& [id, node] : metadata.nodes) {
-    // A seed node has its disk's id from the bootstrap, but no rack until it registers.
-    const bool has_registered = node.grpc.port != 0 || node.http.port != 0;
     const bool is_fit = std::ranges::count(candidates, id, &Candidate::node) > 0;
-    if (has_registered && !is_fit && !metadata.IsLost(node.disk_id)) unfit.push_back(id);
+    if (!is_fit && !metadata.IsLost(node.disk_id)) unfit.push_back(id);
   }
   return Candidates(metadata, unfit);
 }
@@ -372,9 +371,7 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
       if (partition.replicas.front() == node) load.PutLeaderFirst(&replicas);
       load.Add(replicas);
       changes.push_back(ChangeTo(partition, std::move(replicas)));
-      if (instead && metadata.feature_level >= kStandInFeatureLevel) {
-        changes.back().stand_in = *instead;
-      }
+      if (instead) changes.back().stand_in = *instead;
     }
   }
   return changes;

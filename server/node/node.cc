@@ -177,6 +177,7 @@ Status Node::Impl::OpenDisk() {
   TRY(CheckLogPresence(*folder));
   // Before the data is upgraded, so that bad security options leave it as it was.
   TRY_ASSIGN(security, OpenSecurity(config));
+  TRY(RecordFloorLevel(*folder));
   identity = std::make_unique<SavedIdentity>(*folder);
   rollback_guard = std::make_unique<RollbackGuard>(
       RollbackGuard::Context{
@@ -241,7 +242,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .cleaner = &cleaner->cleaner(),
       .objects = bucket.get()};
   surroundings.base.duplicate_checker = std::make_shared<DuplicateChecker>(duplicates_thread);
-  const ShardCounts counts = CountShards(config, allowance, folder->meta().feature_level);
+  const ShardCounts counts = CountShards(config, allowance);
   log::Info("divides its partitions shards={} threads={}", counts.shards, counts.threads);
   for (size_t i = 0; i < counts.threads; ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
