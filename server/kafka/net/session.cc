@@ -1,25 +1,19 @@
 #include "server/kafka/net/session.h"
 
-#include <linux/sockios.h>
-#include <sys/ioctl.h>
-
 #include <algorithm>
-#include <array>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/buffer.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <chrono>
-#include <limits>
-#include <span>
 #include <utility>
 
 #include "base/log.h"
 #include "server/kafka/apis.h"
 #include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
+#include "server/kafka/net/tls_handshake.h"
 #include "server/kafka/net/tls_stream.h"
 #include "server/net/sockets.h"
+#include "server/net/tls_context.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -40,16 +34,6 @@ constexpr size_t kReadAheadBytes = 128 << 10;
 /// A muted connection looks so often whether the quotas have changed.
 constexpr int64_t kMutedCheckUs = 1'000'000;
 
-int64_t TimeFor(size_t bytes, int64_t bytes_per_second) {
-  return static_cast<int64_t>(bytes) * 1'000'000 / bytes_per_second;
-}
-
-size_t FrameBytes(const Reply& reply) {
-  size_t total = 0;
-  for (const Bytes& piece : reply.frame) total += piece.size();
-  return total;
-}
-
 /// At once, not when it is written: many may come in one moment.
 void CountIn(const std::shared_ptr<MemoryBudget>& budget, Reply* reply) {
   const size_t bytes = FrameBytes(*reply);
@@ -59,42 +43,28 @@ void CountIn(const std::shared_ptr<MemoryBudget>& budget, Reply* reply) {
   reply->held = BudgetShare(*budget, bytes);
 }
 
-/// That the kernel still holds for the peer.
-int UnsentBytes(asio::ip::tcp::socket& socket) {
-  int bytes = 0;
-  return ioctl(socket.native_handle(), SIOCOUTQ, &bytes) == 0 ? bytes : 0;
-}
-
 }  // namespace
-
-size_t Session::Slot::bytes() const { return request.bytes() + (reply ? FrameBytes(*reply) : 0); }
 
 Session::Session(asio::ip::tcp::socket socket, std::string address,
                  std::shared_ptr<MemoryBudget> request_bytes,
                  std::shared_ptr<const ListenerPolicy> listener, SessionGroup& group)
     : address_(std::move(address)),
-      request_bytes_(std::move(request_bytes)),
       group_(group),
       connection_(std::make_shared<Connection>(
           group.dispatcher().shared(), std::move(listener), address_,
           [mailbox = group.mailbox()](Callback<> task) { mailbox->Post(std::move(task)); })),
-      accepted_us_(group.NowUs()),
-      socket_(std::move(socket)),
-      reader_wake_(socket_.get_executor(), asio::steady_timer::time_point::max()),
-      writer_wake_(socket_.get_executor(), asio::steady_timer::time_point::max()),
+      stream_(std::move(socket), group.buffers(), [this] { timeouts_.OnWritten(group_.NowUs()); }),
       cutter_(group.options().max_request_bytes),
-      active_us_(group.NowUs()),
-      dead_peer_detector_(group.options().vanished_ms) {}
+      memory_(std::move(request_bytes)),
+      timeouts_(group.options(), group.NowUs()),
+      reader_wake_(stream_.socket().get_executor(), asio::steady_timer::time_point::max()),
+      writer_wake_(stream_.socket().get_executor(), asio::steady_timer::time_point::max()) {}
 
 void Session::Start() {
-  error_code ignored;
-  socket_.non_blocking(true, ignored);
-  socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-  AskWhoIsSilent(socket_.native_handle());
   connection_->OnResume([self = weak_from_this()] {
     const auto session = self.lock();
     if (session == nullptr) return;
-    session->OnStarted();
+    session->pipeline_.ParkNewest();
     session->reader_wake_.cancel();
   });
   running_loops_ = 2;
@@ -102,13 +72,15 @@ void Session::Start() {
     CHECK(thrown == nullptr);
     self->OnLoopEnd();
   };
-  asio::co_spawn(socket_.get_executor(), ReadLoop(), on_end);
-  asio::co_spawn(socket_.get_executor(), WriteLoop(), on_end);
+  asio::co_spawn(stream_.socket().get_executor(), ReadLoop(), on_end);
+  asio::co_spawn(stream_.socket().get_executor(), WriteLoop(), on_end);
 }
 
 void Session::OnLoopEnd() {
   if (--running_loops_ == 0) group_.OnEnded(*this);
 }
+
+// ---- closing ----
 
 void Session::Refuse(const std::string& why) {
   if (!closed_) group_.LogRefused(address_, why);
@@ -120,128 +92,115 @@ void Session::Close(const std::string& why) {
   log::Debug("closed kafka connection address={} reason=\"{}\"", address_, why);
   gone_->Cancel();
   connection_->OnClosed();
-  SendCloseNotify();
-  error_code ignored;
-  socket_.close(ignored);
+  stream_.Close();
+  if (handshake_ != nullptr) handshake_->OnClosed();
   reader_wake_.cancel();
   writer_wake_.cancel();
-  for (Slot& slot : slots_) {
-    if (slot.produce_since_us && !slot.reply)
-      left_behind_->shares.push_back(std::move(slot.request));
-  }
-  slots_.clear();
-  queued_.reset();
-  frame_share_ = {};
+  pipeline_.Abandon(&memory_.left_behind()->shares);
+  memory_.CountFrame(0);
 }
 
 void Session::Drain() {
   draining_ = true;
-  if (IsThrough() && writing_bytes_ == 0) return Close("the node stops");
+  if (IsThrough() && pipeline_.writing_bytes() == 0) return Close("the node stops");
   reader_wake_.cancel();
   error_code ignored;
-  socket_.shutdown(asio::ip::tcp::socket::shutdown_receive, ignored);
+  stream_.socket().shutdown(asio::ip::tcp::socket::shutdown_receive, ignored);
 }
 
 void Session::Sweep(int64_t now_us) {
-  if (dead_peer_detector_.HasVanished(socket_.native_handle(), now_us)) {
-    ForgetUnsent(socket_.native_handle());
+  if (timeouts_.HasVanished(stream_.fd(), now_us)) {
+    ForgetUnsent(stream_.fd());
     return Close("the peer has vanished");
   }
+  SweepLogin(now_us);
+  if (!closed_) SweepReplies(now_us);
+  if (!closed_) SweepRequests(now_us);
+}
+
+void Session::SweepLogin(int64_t now_us) {
   // Only at the second sweep, so that a user who changes its own password gets the answer.
   const bool is_revoked = connection_->IsRevoked();
   if (std::exchange(was_revoked_, is_revoked) && is_revoked) return Refuse(kLoginRevoked);
-  if (const auto why = TakesSlowly(now_us)) return Close(*why);
-  if (const auto why = LogsInSlowly(now_us)) return Refuse(*why);
-  if (HoldsBack() && request_bytes_->full()) {
-    return Refuse(
+  if (handshake_ != nullptr && handshake_->IsOverdue(now_us)) {
+    return Refuse("its TLS handshake took too long");
+  }
+  if (connection_->must_log_in() && !connection_->verifying() && timeouts_.LogsInSlowly(now_us)) {
+    Refuse("it did not authenticate in time");
+  }
+}
+
+void Session::SweepReplies(int64_t now_us) {
+  if (const size_t bytes = pipeline_.writing_bytes(); bytes > 0) {
+    if (const auto why = timeouts_.TakesSlowly(stream_.fd(), bytes, now_us)) return Close(*why);
+  }
+  if (!pipeline_.is_behind_parked()) return;
+  const RequestPipeline::Queued* queued = pipeline_.queued();
+  const size_t unstarted = queued != nullptr ? queued->frame.size() + memory_.frame_bytes() : 0;
+  if (pipeline_.bytes() + unstarted > kSmallReply && memory_.full()) {
+    Refuse(
         "requests or replies waited behind a member that joins, and there was no buffer space for "
         "others");
   }
-  if (HasEnough() || MutedUs() > 0 || (HasFrame() && !waiting_for_room_)) {
-    frame_since_us_ = still_since_us_ = now_us;  // nothing of it is read: it is not to blame
-    return;
+}
+
+void Session::SweepRequests(int64_t now_us) {
+  if (HasEnough() || MutedUs() > 0 || (HasFrame() && !memory_.is_waiting())) {
+    return timeouts_.OnNotReading(now_us);
   }
-  if (cutter_.in_frame() && waiting_for_room_) {
+  if (!cutter_.in_frame()) {
+    const bool busy = pipeline_.writing_bytes() > 0 || pipeline_.size() > 0;
+    if (!busy && timeouts_.IsIdle(now_us)) Close("idle");
+  } else if (memory_.is_waiting()) {
     // Half requests wait for each other's room. One of them goes, and then another if it must.
-    if (now_us - waiting_since_us_ > group_.options().stalled_us && request_bytes_->stuck()) {
+    if (memory_.WaitedUs(now_us) > group_.options().stalled_us && memory_.stuck()) {
       Refuse("partial requests filled the buffer, so none of them could finish");
     }
-    return;
+  } else if (timeouts_.SendsSlowly(cutter_.frame_bytes(), now_us)) {
+    Close("a request came too slowly");
+  } else if (memory_.full() && timeouts_.HindersOthers(cutter_.frame_bytes(), now_us)) {
+    Refuse("a request came slowly, or stopped, and there was no buffer space for others");
   }
-  if (cutter_.in_frame()) {
-    if (const auto why = SendsSlowly(now_us)) return Close(*why);
-    if (request_bytes_->full() && Hinders(now_us)) {
-      Refuse("a request came slowly, or stopped, and there was no buffer space for others");
-    }
-    return;
+}
+
+// ---- TLS ----
+
+asio::awaitable<void> Session::Negotiate() {
+  using Outcome = TlsHandshake::Outcome;
+  handshake_ =
+      std::make_shared<TlsHandshake>(stream_.socket(), address_, connection_->listener(), group_);
+  const Outcome outcome = co_await handshake_->Run();
+  const std::shared_ptr<TlsHandshake> ended = std::exchange(handshake_, nullptr);
+  if (closed_ || outcome == Outcome::kPlaintext) co_return;
+  if (outcome == Outcome::kComplete) co_return OnHandshake(ended->stream());
+  if (outcome == Outcome::kRefused) co_return Refuse(ended->reason());
+  if (outcome == Outcome::kFailed) {
+    group_.options().tls->LogRefusal("kafka", address_, ended->reason());
+    group_.security().NoteFailedLogin(*connection_->caller(), ended->reason());
   }
-  const bool busy = writing_bytes_ > 0 || !slots_.empty();
-  if (!busy && now_us - active_us_ > group_.options().idle_timeout_us) Close("idle");
+  Close(ended->reason());
 }
 
-/// What was written may lie in the kernel, megabytes of it: the peer has taken what left there.
-std::optional<std::string> Session::TakesSlowly(int64_t now_us) {
-  if (writing_bytes_ == 0) return std::nullopt;
-  const int unsent = UnsentBytes(socket_);
-  if (std::exchange(unsent_bytes_, unsent) != unsent) taken_us_ = now_us;
-  const ListenerOptions& options = group_.options();
-  if (now_us - taken_us_ > options.slow_peer_us) return "the peer takes no replies";
-  const int64_t allowed_us =
-      options.slow_peer_us + TimeFor(writing_bytes_, options.slowest_bytes_per_second);
-  if (now_us - write_since_us_ > allowed_us) return "the peer takes replies too slowly";
-  return std::nullopt;
-}
-
-std::optional<std::string> Session::SendsSlowly(int64_t now_us) const {
-  const ListenerOptions& options = group_.options();
-  const int64_t allowed_us =
-      options.slow_peer_us + TimeFor(cutter_.frame_bytes(), options.slowest_bytes_per_second);
-  if (now_us - frame_since_us_ > allowed_us) return "a request came too slowly";
-  return std::nullopt;
-}
-
-std::optional<std::string> Session::LogsInSlowly(int64_t now_us) const {
-  const ListenerOptions& options = group_.options();
-  if (handshake_since_us_ && now_us - *handshake_since_us_ > options.handshake_timeout_us) {
-    return "its TLS handshake took too long";
+void Session::OnHandshake(const std::shared_ptr<TlsStream>& tls) {
+  connection_->OnTls();
+  if (const auto certificate = group_.options().tls->CertificateOf(tls->ssl())) {
+    connection_->OnCertificate(certificate->subject, certificate->is_node,
+                               certificate->former_subject);
   }
-  if (connection_->must_log_in() && !connection_->verifying() &&
-      now_us - accepted_us_ > options.login_timeout_us) {
-    return "it did not authenticate in time";
-  }
-  return std::nullopt;
-}
-
-/// Whether its half request may not stay where others wait for room.
-bool Session::Hinders(int64_t now_us) const {
-  const int64_t stalled_us = group_.options().stalled_us;
-  return now_us - still_since_us_ > stalled_us ||
-         now_us - frame_since_us_ >
-             stalled_us + TimeFor(cutter_.frame_bytes(), kKafkaHurriedBytesPerSecond);
-}
-
-std::optional<int64_t> Session::OldestProduceUs() const {
-  for (const Slot& slot : slots_) {
-    if (slot.produce_since_us && !slot.reply) return slot.produce_since_us;
-  }
-  return std::nullopt;
-}
-
-bool Session::HoldsBack() const {
-  if (slots_.empty() || slots_.front().reply) return false;
-  const size_t unstarted = queued_ ? queued_->frame.size() + frame_share_.bytes() : 0;
-  return slots_.front().parked && bytes_ + unstarted > kSmallReply;
+  stream_.StartTls(tls, cutter_);
+  OnBytes(/*was_in_frame=*/false);  // the first request may have come with the handshake's end
 }
 
 // ---- reading ----
 
 asio::awaitable<void> Session::ReadLoop() {
   if (connection_->listener().tls != TlsMode::kOff) co_await Negotiate();
+  asio::ip::tcp::socket& socket = stream_.socket();
   while (!closed_ && !(draining_ && !HasFrame())) {
     if (const int64_t muted_us = MutedUs(); muted_us > 0) {
       // The clients at its address must not wait for a buffer that it will not fill for long.
       cutter_.ShrinkToFit();
-      CountFrame(cutter_.held_bytes() > kReadAheadBytes ? cutter_.held_bytes() : 0);
+      memory_.CountFrame(cutter_.held_bytes() > kReadAheadBytes ? cutter_.held_bytes() : 0);
       reader_wake_.expires_after(std::chrono::microseconds(std::min(muted_us, kMutedCheckUs)));
       co_await reader_wake_.async_wait(kAwait);
       reader_wake_.expires_at(asio::steady_timer::time_point::max());
@@ -254,12 +213,12 @@ asio::awaitable<void> Session::ReadLoop() {
     }
     if (HasFrame()) {
       HandOn();
-      co_await asio::post(socket_.get_executor(), asio::use_awaitable);  // behind the replies
+      co_await asio::post(socket.get_executor(), asio::use_awaitable);  // behind the replies
       continue;
     }
-    if (tls_end_) co_return Close(*tls_end_);
+    if (const std::optional<std::string>& why = stream_.tls_end()) co_return Close(*why);
     // No memory is held for a connection that says nothing: first it becomes readable.
-    const auto [error] = co_await socket_.async_wait(asio::ip::tcp::socket::wait_read, kAwait);
+    const auto [error] = co_await socket.async_wait(asio::ip::tcp::socket::wait_read, kAwait);
     if (error) Close("the connection failed: " + error.message());
     if (!closed_ && !draining_ && MutedUs() == 0 && !MustPause()) ReadAvailable();
   }
@@ -269,43 +228,26 @@ void Session::ReadAvailable() {
   for (int i = 0; i < kReadsInARow && !closed_; ++i) {
     // Without room the frame under way is finished and no other begun: a read that went on into the
     // next one would leave its connection in the middle of a frame for ever, never to pause.
-    const bool full = cutter_.in_frame() && request_bytes_->full();
-    const bool more = tls_ != nullptr ? ReadRecords(full) : ReadPlaintext(full);
-    if (closed_ || tls_end_) return;
+    const bool was_in_frame = cutter_.in_frame();
+    const ClientStream::ReadOutcome read = stream_.Read(cutter_, was_in_frame && memory_.full());
+    if (read.failure) return Close(*read.failure);
+    if (read.got_bytes) OnBytes(was_in_frame);
+    if (closed_ || stream_.tls_end()) return;
     // librdkafka before 2.10 leaves Nagle's algorithm on, and with TLS writes a request in pieces.
     // It sends the rest only once the first piece is acknowledged.
-    const bool is_partial = cutter_.in_frame() || (tls_ != nullptr && tls_->in_record());
-    if (!more && is_partial) AcknowledgeNow(socket_.native_handle());
-    if (!more || cutter_.has_whole() || MutedUs() > 0) return;
+    const bool is_partial = cutter_.in_frame() || stream_.in_record();
+    if (!read.may_have_more && is_partial) AcknowledgeNow(stream_.fd());
+    if (!read.may_have_more || cutter_.has_whole() || MutedUs() > 0) return;
     if (MustPause()) return;
   }
 }
 
-bool Session::ReadPlaintext(bool full) {
-  const size_t most = full ? cutter_.missing() : std::numeric_limits<size_t>::max();
-  const std::span<char> space = cutter_.Space();
-  const size_t room = std::min(space.size(), most);
-  const size_t ahead = std::min(most - room, cutter_.read_ahead());
-  const std::array<asio::mutable_buffer, 2> buffers = {asio::buffer(space.data(), room),
-                                                       asio::buffer(group_.scratch(), ahead)};
-  error_code error;
-  const size_t bytes = socket_.read_some(buffers, error);
-  if (error) return OnReadError(error);
-  BeforeBytes(bytes);
-  const size_t straight = std::min(bytes, room);  // these lie in the frame under way already
-  if (straight > 0) cutter_.OnFilled(straight);
-  cutter_.Append({group_.scratch().data(), bytes - straight});
-  AfterBytes();
-  return bytes == asio::buffer_size(buffers);
-}
-
-bool Session::OnReadError(const error_code& error) {
-  if (error == asio::error::eof) {
-    Close("the peer ended it");
-  } else if (error != asio::error::would_block) {
-    Close("the connection failed: " + error.message());
-  }
-  return false;
+void Session::OnBytes(bool was_in_frame) {
+  timeouts_.OnRead(group_.NowUs(), /*begins_frame=*/!was_in_frame || cutter_.has_whole());
+  HandOn();
+  if (const std::optional<std::string>& why = cutter_.failure()) return Refuse(*why);
+  if (closed_ || RefusesBeforeLogin(cutter_.frame_bytes())) return;
+  memory_.CountFrame(cutter_.held_bytes());
 }
 
 bool Session::RefusesBeforeLogin(size_t frame_bytes) {
@@ -319,119 +261,139 @@ bool Session::RefusesBeforeLogin(size_t frame_bytes) {
   return true;
 }
 
-void Session::BeforeBytes(size_t bytes) {
-  active_us_ = still_since_us_ = group_.NowUs();
-  arrived_ += bytes;
-  if (!cutter_.in_frame()) frame_since_us_ = active_us_;
-}
-
-void Session::AfterBytes() {
-  if (cutter_.has_whole()) frame_since_us_ = active_us_;
-  HandOn();
-  if (cutter_.failure()) return Refuse(*cutter_.failure());
-  if (closed_ || RefusesBeforeLogin(cutter_.frame_bytes())) return;
-  CountFrame(cutter_.held_bytes());
-}
-
-void Session::CountFrame(size_t bytes) {
-  if (bytes == frame_share_.bytes()) return;
-  frame_share_ = {};
-  request_bytes_->Take(bytes);
-  frame_share_ = BudgetShare(*request_bytes_, bytes);
-}
-
 /// The first one in any case: it may be large, and counts as memory only from here on.
 void Session::HandOn() {
   for (int i = 0; i < kFramesInARow; ++i) {
-    if (i > 0 && (HasEnough() || MutedUs() > 0 || request_bytes_->full())) return;
+    if (i > 0 && (HasEnough() || MutedUs() > 0 || memory_.full())) return;
     std::optional<Bytes> frame = TakeFrame();
     if (!frame) return;
     OnFrame(*std::move(frame));
   }
 }
 
+bool Session::QueuedMayStart() const {
+  const RequestPipeline::Queued* queued = pipeline_.queued();
+  return queued != nullptr && !connection_->is_with_workers() &&
+         pipeline_.MayStart(queued->ordering);
+}
+
 std::optional<Bytes> Session::TakeFrame() {
   if (connection_->is_with_workers()) return std::nullopt;
-  if (queued_) {
+  if (const RequestPipeline::Queued* queued = pipeline_.queued()) {
     if (!QueuedMayStart()) return std::nullopt;
-    Bytes frame = std::move(queued_->frame);
-    queued_.reset();
+    Bytes frame = queued->frame;
+    pipeline_.DropQueued();
     return frame;
   }
   std::optional<Bytes> frame = cutter_.Next();
   if (!frame || RefusesBeforeLogin(frame->size())) return std::nullopt;
   const Ordering ordering = OrderingOf(frame->view());
-  if (request_order_.MayStart(ordering)) return frame;
-  const size_t bytes = frame->size();
-  request_bytes_->Take(bytes);
-  queued_ = Queued{*std::move(frame), ordering, BudgetShare(*request_bytes_, bytes)};
+  if (pipeline_.MayStart(ordering)) return frame;
+  BudgetShare share = memory_.Take(frame->size());
+  pipeline_.Queue({*std::move(frame), ordering, std::move(share)});
   return std::nullopt;
 }
 
 void Session::OnFrame(Bytes frame) {
-  rejected_batches_.Forget(handed_on_, group_.NowUs());
-  handed_on_ += frame.size() + sizeof(int32_t);  // its length stands before it
-  if (tls_ == nullptr && connection_->listener().tls == TlsMode::kTransition) {
+  const int64_t now_us = group_.NowUs();
+  rejected_batches_.Forget(stream_.PassFrame(frame.size()), now_us);
+  if (!stream_.has_tls() && connection_->listener().tls == TlsMode::kTransition) {
     group_.dispatcher().shared().meter.Plaintext();
   }
-  const uint64_t slot = first_slot_ + slots_.size();
-  request_bytes_->Take(frame.size());
-  const Ordering ordering = OrderingOf(frame.view());
-  slots_.push_back({.request = BudgetShare(*request_bytes_, frame.size()), .ordering = ordering});
-  request_order_.OnStarted(ordering);
-  if (frame.view().starts_with(kProduceKey)) slots_.back().produce_since_us = group_.NowUs();
-  bytes_ += frame.size();
+  const bool is_produce = frame.view().starts_with(kProduceKey);
+  const uint64_t number =
+      pipeline_.Start({.request = memory_.Take(frame.size()),
+                       .ordering = OrderingOf(frame.view()),
+                       .produce_since_us = is_produce ? std::optional(now_us) : std::nullopt});
   const bool was_served = connection_->was_served();
-  newest_parks_ = group_.dispatcher().Dispatch(
+  pipeline_.SetNewestParks(group_.dispatcher().Dispatch(
       std::move(frame), gone_,
-      [mailbox = group_.mailbox(), self = weak_from_this(), left = left_behind_,
-       slot](Reply reply) mutable {
+      [mailbox = group_.mailbox(), self = weak_from_this(), left = memory_.left_behind(),
+       number](Reply reply) mutable {
         CountIn(left->budget, &reply);
-        mailbox->RunOrPost([self = std::move(self), slot, reply = std::move(reply)]() mutable {
-          if (const auto session = self.lock()) session->OnReply(slot, std::move(reply));
+        mailbox->RunOrPost([self = std::move(self), number, reply = std::move(reply)]() mutable {
+          if (const auto session = self.lock()) session->OnReply(number, std::move(reply));
         });
       },
-      connection_, order_);
-  if (!was_served && connection_->was_served()) group_.Prove(socket_.native_handle());
-  if (!connection_->is_with_workers()) OnStarted();
-}
-
-void Session::OnStarted() {
-  if (!newest_parks_ || slots_.empty() || slots_.back().reply) return;
-  Slot& waiting = slots_.back();
-  // A large request that is parked must not keep those of other connections from being read.
-  bytes_ -= waiting.bytes();
-  waiting.request = {};
-  waiting.parked = true;
+      connection_, order_));
+  if (!was_served && connection_->was_served()) group_.Prove(stream_.fd());
+  if (!connection_->is_with_workers()) pipeline_.ParkNewest();
 }
 
 bool Session::HasEnough() const {
-  if (queued_ || connection_->verifying() || connection_->is_with_workers()) return true;
-  if (connection_->must_log_in()) return bytes_ >= connection_->max_login_frame_bytes();
-  return slots_.size() >= kMaxKafkaRequestsInFlight || bytes_ >= kMaxKafkaConnectionBytes;
+  if (pipeline_.queued() != nullptr || connection_->verifying() || connection_->is_with_workers()) {
+    return true;
+  }
+  if (connection_->must_log_in()) return pipeline_.bytes() >= connection_->max_login_frame_bytes();
+  return pipeline_.size() >= kMaxKafkaRequestsInFlight ||
+         pipeline_.bytes() >= kMaxKafkaConnectionBytes;
 }
 
 bool Session::MustPause() {
-  if (HasEnough()) return true;
-  if (waiting_for_room_) return true;
+  if (HasEnough() || memory_.is_waiting()) return true;
   // Whoever is in the middle of a frame may finish it, and what was read already is handed on.
   const bool has_begun = cutter_.in_frame() || cutter_.has_whole();
-  waiting_for_room_ =
-      !request_bytes_->HasRoom(has_begun, [mailbox = group_.mailbox(), self = weak_from_this()] {
+  const bool has_room =
+      memory_.HasRoom(has_begun, [mailbox = group_.mailbox(), self = weak_from_this()] {
         mailbox->Post([self] {
           if (const auto session = self.lock()) session->OnRoom();
         });
       });
-  if (waiting_for_room_) waiting_since_us_ = group_.NowUs();
-  return waiting_for_room_;
+  if (!has_room) memory_.NoteWaitBegan(group_.NowUs());
+  return !has_room;
 }
 
-/// The time in which it was not read is not its own.
 void Session::OnRoom() {
-  waiting_for_room_ = false;
-  still_since_us_ = group_.NowUs();
-  frame_since_us_ += still_since_us_ - waiting_since_us_;
+  const int64_t now_us = group_.NowUs();
+  timeouts_.OnReadingAgain(now_us, memory_.WaitedUs(now_us));
+  memory_.EndWait();
   reader_wake_.cancel();
+}
+
+// ---- writing ----
+
+void Session::OnReply(uint64_t number, Reply reply) {
+  if (closed_) return;
+  // A fetch that was waiting must not get records that were written after its login was revoked.
+  if (reply.records.bytes() > 0 && connection_->IsRevoked()) reply = Reply{.close = kLoginRevoked};
+  const bool may_write = pipeline_.OnReply(number, std::move(reply));
+  if (QueuedMayStart()) reader_wake_.cancel();
+  if (may_write) writer_wake_.cancel();
+}
+
+asio::awaitable<void> Session::WriteLoop() {
+  constexpr std::chrono::microseconds kLongestHold{RequestPipeline::kLongestHoldUs};
+  while (!closed_) {
+    const int64_t now_us = group_.NowUs();
+    if (!pipeline_.BeginWrite(now_us)) {
+      if (draining_ && IsThrough()) co_return Close("the node stops");
+      writer_wake_.expires_at(pipeline_.holds_refusal()
+                                  ? asio::steady_timer::clock_type::now() + kLongestHold
+                                  : asio::steady_timer::time_point::max());
+      co_await writer_wake_.async_wait(kAwait);
+      continue;
+    }
+    if (pipeline_.writing_bytes() > 0) {
+      timeouts_.OnWriteBegun(now_us);
+      const error_code error = co_await stream_.Write(pipeline_.unwritten());
+      if (error) Close("the connection failed: " + error.message());
+    }
+    EndWrite();
+  }
+}
+
+void Session::EndWrite() {
+  std::optional<uint64_t> arrived;
+  for (RequestPipeline::Slot& slot : pipeline_.EndWrite()) {
+    if (closed_ || !slot.reply) continue;
+    if (ComesAgain(*slot.reply)) {
+      if (!arrived) arrived = stream_.ArrivedBytes();
+      rejected_batches_.Keep(std::move(slot.reply->places), *arrived, group_.NowUs());
+    }
+    const std::optional<std::string>& why = slot.reply->close;
+    if (why) slot.reply->sends_on ? Close(*why) : Refuse(*why);
+  }
+  reader_wake_.cancel();  // there may be room again
 }
 
 }  // namespace jangada::server::kafka

@@ -10,7 +10,6 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr size_t kScratchBytes = 64 << 10;
 constexpr uint64_t kLogLinesPerSecond = 10;
 /// No produce takes so long whose fate can be known: it ends, or its time does.
 constexpr int64_t kLongWaitUs = 35'000'000;
@@ -26,7 +25,6 @@ SessionGroup::SessionGroup(const Context& context, std::function<void(const std:
     : context_(context),
       on_ended_(std::move(on_ended)),
       mailbox_(std::make_shared<Mailbox>(context.shard)),
-      scratch_(kScratchBytes),
       sweep_(context.shard.io()),
       long_waits_(kLongWaitUs),
       refusals_(1'000'000, kLogLinesPerSecond) {}

@@ -51,10 +51,7 @@ class SessionGroup {
   const ListenerOptions& options() const { return context_.options; }
   Dispatcher& dispatcher() const { return context_.dispatcher; }
   const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
-  std::vector<char>& scratch() { return scratch_; }
-  /// For ciphertext; like scratch(), a session's only until it suspends.
-  std::vector<char>& tls_input() { return tls_input_; }
-  std::string& tls_output() { return tls_output_; }
+  StreamBuffers& buffers() { return buffers_; }
   HandshakeSlots& handshakes() { return handshakes_; }
   /// REQUIRES: a listener has TLS.
   security::Security& security() const { return *dispatcher().shared().options.security; }
@@ -73,9 +70,7 @@ class SessionGroup {
   const std::function<void(const std::string&)> on_ended_;
   const std::shared_ptr<Mailbox> mailbox_;
 
-  std::vector<char> scratch_;
-  std::vector<char> tls_input_;
-  std::string tls_output_;
+  StreamBuffers buffers_;
   HandshakeSlots handshakes_{context_.max_handshakes};
   boost::asio::steady_timer sweep_;
   bool sweep_armed_ = false;
