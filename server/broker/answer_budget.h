@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -40,7 +41,7 @@ class AnswerBudget {
 
     size_t bytes() const { return bytes_; }
 
-    // REQUIRES: these three are called on a share that ShareOf has made.
+    // REQUIRES: these four are called on a share that ShareOf has made.
 
     /// Grows to `bytes` as far as there is room, and to `least` of them unless the address is
     /// spent.
@@ -61,6 +62,12 @@ class AnswerBudget {
       const std::lock_guard lock(state_->mutex);
       Resize(std::max(bytes, bytes_));
     }
+    /// The answer has filled this share, which is smaller than was asked for. That is a shortage
+    /// unless the share is as large as any can be.
+    void NoteTooSmall() {
+      const std::lock_guard lock(state_->mutex);
+      if (bytes_ < state_->half) state_->NoteShortage(address_);
+    }
 
     void ShrinkTo(size_t bytes) {
       if (bytes >= bytes_) return;
@@ -74,6 +81,7 @@ class AnswerBudget {
     // REQUIRES: the mutex is held.
     bool IsRefused() const {
       if (!state_->IsSpent(state_->HeldBy(address_) - bytes_, state_->used - bytes_)) return false;
+      state_->NoteShortage(address_);
       troubles::Note(kHeldBack, "the last for " + address_);
       return true;
     }
@@ -84,7 +92,10 @@ class AnswerBudget {
       held->second = held->second - bytes_ + bytes;
       state_->counted += std::min(held->second, state_->half);
       state_->used = state_->used - bytes_ + bytes;
-      if (held->second == 0) state_->by_address.erase(held);
+      if (held->second == 0) {
+        state_->by_address.erase(held);
+        state_->last_shortage_at.erase(address_);
+      }
       bytes_ = bytes;
     }
 
@@ -106,6 +117,13 @@ class AnswerBudget {
   size_t used() const {
     const std::lock_guard lock(state_->mutex);
     return state_->used;
+  }
+  /// A number that rises whenever an answer lacks room which the answers of `address` take.
+  uint64_t LastShortageBy(const std::string& address) const {
+    const std::lock_guard lock(state_->mutex);
+    const auto own = state_->last_shortage_at.find(address);
+    return std::max(state_->last_shortage_of_node,
+                    own == state_->last_shortage_at.end() ? 0 : own->second);
   }
 
  private:
@@ -130,6 +148,15 @@ class AnswerBudget {
     bool IsSpent(size_t held, size_t held_by_all) const {
       return held >= (held_by_all >= 2 * most ? most / kModestParts : most);
     }
+    /// Blames the address alone if its own answers leave it less room than those of all do.
+    void NoteShortage(const std::string& address) {
+      const size_t held = HeldBy(address);
+      if (used >= 2 * most || RoomOf(address) < half - std::min(half, held)) {
+        last_shortage_of_node = ++shortages;
+      } else if (held > 0) {
+        last_shortage_at[address] = ++shortages;
+      }
+    }
 
     const size_t limit;
     const size_t half;
@@ -139,6 +166,9 @@ class AnswerBudget {
     std::map<std::string, size_t> by_address;
     size_t used = 0;     // their sum
     size_t counted = 0;  // the same, with no more than `half` of each
+    uint64_t shortages = 0;
+    uint64_t last_shortage_of_node = 0;
+    std::map<std::string, uint64_t> last_shortage_at;  // only addresses of by_address
   };
 
   const std::shared_ptr<State> state_;

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "server/cluster/topic_config.h"
 #include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/aborted_list.h"
 #include "server/kafka/handlers/cluster_view.h"
@@ -21,6 +22,16 @@ constexpr int32_t kNoRoomPauseMs = 100;
 /// A download is awaited so long at least, as with Kafka's remote.fetch.max.wait.ms. The error that
 /// follows makes clients pause about as long.
 constexpr int64_t kDownloadWaitUs = 500'000;
+/// Once the batches have proved small, a round reads so many partitions at least.
+constexpr size_t kReadsOfSmallBatches = 8;
+
+size_t MaxBatchBytesOf(const TopicInfo& topic) {
+  static const int64_t default_bytes = TopicConfig().max_message_bytes;
+  const auto own = topic.configs.find("max.message.bytes");
+  if (own == topic.configs.end()) return static_cast<size_t>(default_bytes);
+  const Result<TopicConfig> config = ParseTopicConfig({*own});
+  return static_cast<size_t>(config.ok() ? config->max_message_bytes : default_bytes);
+}
 
 size_t MaxBytesOf(const FetchRequest::Partition& asked) {
   return static_cast<size_t>(std::max(asked.max_bytes, 1));
@@ -42,7 +53,8 @@ void FetchWork::Start() {
   share_ = call_.shared().fetch_bytes.ShareOf(call_.connection().address());
   share_.Reserve(wanted, kMinFetchBytes);
   max_bytes_ = share_.bytes();
-  if (max_bytes_ < wanted) min_bytes_ = std::min(min_bytes_, max_bytes_);
+  is_short_of_room_ = max_bytes_ < wanted;
+  if (is_short_of_room_) min_bytes_ = std::min(min_bytes_, max_bytes_);
   if (max_bytes_ == 0 && wanted > 0) response_.throttle_time_ms = kNoRoomPauseMs;
   call_.broker().FindIdle(IdlePositions(), [work = shared_from_this()](IdleEnds ends) {
     work->call_.Continue([work, ends = std::move(ends)] { work->OnIdleFound(ends); });
@@ -61,6 +73,7 @@ size_t FetchWork::Prepare() {
     FetchResponse::Topic& answer = response_.topics[place.topic];
     answer.name = known != nullptr ? known->name : topic.name;
     answer.id = topic.id;
+    if (known != nullptr) max_batch_bytes_ = std::max(max_batch_bytes_, MaxBatchBytesOf(*known));
     answer.partitions.resize(topic.partitions.size());
     for (place.partition = 0; place.partition < topic.partitions.size(); ++place.partition) {
       FetchResponse::Partition& partition = AnswerAt(place);
@@ -167,7 +180,10 @@ void FetchWork::Take(Part* part, Result<FetchResult> result) {
   }
   part->batches = std::move(result->batches);
   part->aborted = std::move(result->aborted);
-  for (const FetchedBatch& batch : part->batches) part->bytes += batch.bytes.size();
+  for (const FetchedBatch& batch : part->batches) {
+    part->bytes += batch.bytes.size();
+    largest_batch_bytes_ = std::max(largest_batch_bytes_, batch.bytes.size());
+  }
   bytes_ += part->bytes;
 }
 
@@ -183,12 +199,20 @@ void FetchWork::ReadMore() {
   AfterReading();
 }
 
+/// A read brings one whole batch, however little it asks for. REQUIRES: the lock.
+size_t FetchWork::ExpectedBatchBytes(size_t room) const {
+  if (largest_batch_bytes_ == 0) return max_batch_bytes_;
+  return std::max(largest_batch_bytes_, std::min(max_batch_bytes_, room / kReadsOfSmallBatches));
+}
+
 /// As many reads as the bytes allow. The first round asks all other partitions where they end, so
 /// later rounds, which spend what is left of the bytes, skip those that have nothing new.
 std::vector<PartitionFetch> FetchWork::PlanRound() {
   const std::lock_guard lock(mutex_);
   std::vector<PartitionFetch> reads;
   size_t room = max_bytes_ - std::min(bytes_, max_bytes_);
+  const size_t batch_bytes = ExpectedBatchBytes(room);
+  size_t room_for_batches = room;
   for (size_t index = next_; index < parts_.size() && (room > 0 || first_round_); ++index) {
     const Part& part = parts_[index];
     if (room > 0) next_ = index + 1;
@@ -210,7 +234,8 @@ std::vector<PartitionFetch> FetchWork::PlanRound() {
                      [work = shared_from_this(), index](Result<FetchResult> result) {
                        work->OnRead(index, std::move(result));
                      }});
-    room -= bytes;
+    room_for_batches -= std::min(room_for_batches, std::max(bytes, batch_bytes));
+    room = room_for_batches > 0 ? room - bytes : 0;
   }
   first_round_ = false;
   unanswered_ = reads.size() + 1;
@@ -240,6 +265,9 @@ void FetchWork::AfterReading() {
     left_us = deadline_us_ - now_us;
 
     wait = !urgent_ && bytes_ < min_bytes_ && left_us > 0;
+    if (is_short_of_room_ && bytes_ > 0 && bytes_ + largest_batch_bytes_ > max_bytes_) {
+      share_.NoteTooSmall();
+    }
     share_.ShrinkTo(bytes_);
   }
   if (wait && (!parts_.empty() || !idle_.empty())) return Wait(left_us);

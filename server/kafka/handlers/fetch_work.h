@@ -79,6 +79,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void Take(Part* part, Result<FetchResult> result);
 
   void ReadMore();
+  size_t ExpectedBatchBytes(size_t room) const;
   std::vector<PartitionFetch> PlanRound();
   void OnRead(size_t index, Result<FetchResult> result);
   void AfterReading();
@@ -100,6 +101,8 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   int64_t deadline_us_ = 0;
   size_t max_bytes_ = 0;
   size_t min_bytes_ = 0;
+  bool is_short_of_room_ = false;  // the budget has lowered max_bytes_
+  size_t max_batch_bytes_ = 0;     // the most that any of the topics allows
   bool read_committed_ = false;
   std::optional<NearestReplica> nearest_;   // if the reader names its rack
   std::optional<TopicPartition> internal_;  // one of the cluster's own partitions, if any is read
@@ -109,10 +112,11 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   std::vector<Idle> idle_;
   std::vector<Part> parts_;
   AnswerBudget::Share share_;
-  bool urgent_ = false;    // a partition has failed, or is to be read elsewhere
-  size_t bytes_ = 0;       // of all batches taken
-  size_t next_ = 0;        // the first part that was not given any bytes yet
-  size_t unanswered_ = 0;  // reads of this round, and one while ReadMore hands them over
+  bool urgent_ = false;             // a partition has failed, or is to be read elsewhere
+  size_t bytes_ = 0;                // of all batches taken
+  size_t largest_batch_bytes_ = 0;  // that was read
+  size_t next_ = 0;                 // the first part that was not given any bytes yet
+  size_t unanswered_ = 0;           // reads of this round, and one while ReadMore hands them over
   bool first_round_ = true;
   std::atomic<uint64_t> wait_ = 0;  // the number of the wait under way
   size_t awaited_of_each_ = 0;      // bytes that it asks of each partition, beyond what that has

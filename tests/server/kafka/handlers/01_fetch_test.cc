@@ -122,6 +122,44 @@ TEST_F(KafkaFetch, BytesThatEarlierPartitionsLeaveGoToLaterOnes) {
   EXPECT_THAT(Values(response.topics[0].partitions[2]), ElementsAre("0=c"));
 }
 
+TEST_F(KafkaFetch, SmallLimitsOnLargeBatchesReadAboutWhatIsServed) {
+  constexpr int32_t kPartitions = 24;
+  constexpr size_t kBatchBytes = 200'000;
+  cluster_.CreateTopic("wide", kPartitions, NodeId(1));
+  FetchRequest request = FetchOf({}, 0, "wide");
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    ProduceRequest produce = ProduceOf("wide", BatchOf({std::string(kBatchBytes, 'x')}));
+    produce.topics[0].partitions[0].index = index;
+    ASSERT_EQ(Produce(produce).error_code, Code::kNone);
+    request.topics[0].partitions.push_back({.index = index, .max_bytes = 32 << 10});
+  }
+  const auto read = std::make_shared<std::atomic<size_t>>();
+  broker_.AlterFetched([read](const server::FetchRequest&, FetchResult& result) {
+    for (const FetchedBatch& batch : result.batches) *read += batch.bytes.size();
+  });
+  const FetchResponse response = Ask(request, 11);
+  size_t served = 0;
+  for (const auto& partition : response.topics[0].partitions) {
+    served += partition.records->size();
+    EXPECT_EQ(partition.high_watermark, 1);
+  }
+  EXPECT_GT(served, 3 * kBatchBytes);
+  EXPECT_LT(*read, served + 2 * kBatchBytes);
+}
+
+TEST_F(KafkaFetch, OnlyAReplyThatIsCutForWantOfRoomIsAShortage) {
+  const AnswerBudget& budget = dispatcher_.shared().fetch_bytes;
+  AnswerBudget::Share paused = budget.ShareOf("");
+  paused.GrowTo(kMaxKafkaFetchBytesInFlight / 2);
+  Append(0, {"little"});
+  Ask(FetchOf({0}), 11);
+  EXPECT_EQ(budget.LastShortageBy(""), 0u);
+  for (int i = 0; i < 2; ++i) Append(0, {std::string(100'000, 'x')});
+  Ask(FetchOf({0}), 11);
+  EXPECT_GT(budget.LastShortageBy(""), 0u);
+  EXPECT_EQ(budget.LastShortageBy("10.0.0.1"), 0u) << "it is not in the way";
+}
+
 TEST_F(KafkaFetch, APollWakesForARecordAndReadsNoIdlePartition) {
   Append(2, {"old", "read"});
   cluster_.DeleteRecords({"t", 2}, 1);
