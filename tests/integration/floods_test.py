@@ -212,6 +212,24 @@ class FloodsTest(unittest.TestCase):
             self.assertFalse(late.ended, "the address is served again")
             late.read_frame()
 
+    def test_grpc_lists_that_one_address_does_not_read_are_bounded(self) -> None:
+        self.start()
+        acls = [struct.pack(">bh1000sbh6sh1sbb", 2, 1000, b"%01000d" % number, 3, 6, b"User:u", 1, b"*", 3, 3)
+                for number in range(1000)]
+        create = struct.pack(">hhihi", 30, 1, 1, -1, len(acls)) + b"".join(acls)
+        self.kafka.sendall(len(create).to_bytes(4) + create)
+        with self.kafka.makefile("rb") as answer:
+            answer.read(int.from_bytes(answer.read(4)))
+        list_acls = "/jangada.v1.Security/ListAcls"
+        flood = [self.bare_call(list_acls, FLOODER) for _ in range(48)]
+        for call in flood:
+            call.send(framed(b""))
+            while not call.received and not call.ended:
+                call.read_frame()
+        held = sum(int.from_bytes(call.received[1:5]) for call in flood)
+        self.assertTrue(30 * MIB < held < 34 * MIB, held)
+        self.assertEqual(self.call(list_acls, b"", named=True), grpc.StatusCode.OK)
+
     def test_kafka_answers_that_one_address_does_not_read_take_none_from_another(self) -> None:
         self.start()
         self.fill_backlog()

@@ -61,7 +61,23 @@ void UnaryCall::Conclude(const Status& outcome, const TopicPartition* where) {
   });
 }
 
+/// Only calls that change nothing are refused so late.
+bool UnaryCall::TakeRoomForList() {
+  constexpr size_t kShortAnswerBytes = 16 << 10;
+  const RpcRule& rule = admission_.rule();
+  const std::string& name = rule.method_name;
+  if (!rule.lists() && !name.starts_with("List") && !name.starts_with("Describe")) return true;
+  const size_t bytes = response_->ByteSizeLong();
+  if (bytes <= kShortAnswerBytes) return true;
+  std::optional room = shared_.request_bytes.TryTake(client(), bytes);
+  if (room) list_share_ = *std::move(room);
+  return room.has_value();
+}
+
 void UnaryCall::End(const grpc::Status& status) {
+  if (status.ok() && !TakeRoomForList()) {
+    return End(StatusOf(Throttled(shared_, client()), nullptr, shared_.broker));
+  }
   shared_.meter.Answered(admission_.rule(), -MicrosUntil(began_));
   shared_.meter.Ended(admission_.rule(), status.error_code());
   if (!status.ok()) return Finish(status);
@@ -72,6 +88,7 @@ void UnaryCall::End(const grpc::Status& status) {
     first_fields_.push_back(SliceOf(*response_));
     wire_ = grpc::ByteBuffer(first_fields_.data(), first_fields_.size());
   }
+  response_.reset();  // it takes several times its bytes, and the client may read them late
   StartWriteAndFinish(&wire_, {}, status);
 }
 

@@ -97,6 +97,8 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
 
   void OnAdmission(Admission admission);
   void Conclude(const Status& outcome, const TopicPartition* where);
+  /// False: the answer is a long list, for which the caller's address has no room.
+  bool TakeRoomForList();
   void End(const grpc::Status& status);
 
   ServiceContext& shared_;
@@ -104,10 +106,11 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   const UnaryHandler& handler_;
   Intake intake_{shared_, context_};
   AnswerBudget::Share share_;
+  AddressShares::Share list_share_;  // of a long answer without records
   std::vector<grpc::Slice> first_fields_;
   grpc::ByteBuffer wire_;  // the request as it arrives, then the response as it leaves
   const std::unique_ptr<Message> request_;
-  const std::unique_ptr<Message> response_;
+  std::unique_ptr<Message> response_;  // null once it is serialized
 
   // Set when the request has arrived.
   CallScope scope_;
