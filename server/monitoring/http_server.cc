@@ -20,6 +20,7 @@
 #include <list>
 #include <optional>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -28,6 +29,7 @@
 #include "base/loopback.h"
 #include "server/monitoring/http_server_parser.h"
 #include "server/monitoring/http_server_stream.h"
+#include "server/net/handshake_trouble.h"
 #include "server/net/sockets.h"
 #include "server/net/tls_context.h"
 
@@ -64,11 +66,14 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
       socket.close(ignored);
       deadline.cancel();
     }
+    /// It has begun a TLS handshake, and has made no request yet.
+    bool is_logging_in() const { return stream.is_tls() && !has_asked; }
     tcp::socket socket;
     HttpStream stream{socket};
     asio::steady_timer deadline;  // then it is closed, and what is under way fails
     bool waiting = true;          // for a request: it may be closed in favour of another
-    bool unread_body = false;     // of the current request
+    bool has_asked = false;
+    bool unread_body = false;  // of the current request
     std::string client = FarEndOf(socket.native_handle()).value_or(FarEnd()).first;
   };
   using Connections = std::list<std::shared_ptr<Connection>>;
@@ -158,6 +163,7 @@ void HttpServer::Impl::Admit(tcp::socket socket) {
     Connection* const victim = ChooseVictim(connection->client);
     // One that was closed counts until its request has ended, hence the second bound.
     if (victim == nullptr || connections.size() >= 4 * limits.max_connections) return;
+    if (victim->is_logging_in()) NoteHandshakeWaits("HTTP", victim->client);
     victim->Close();  // its reader ends, and takes it off the list
   }
   error_code ignored;
@@ -172,13 +178,19 @@ HttpServer::Impl::Connection* HttpServer::Impl::ChooseVictim(const std::string& 
   std::map<std::string_view, size_t> held;
   for (const auto& one : connections) held[one->client] += one->socket.is_open() ? 1U : 0U;
   Connection* victim = nullptr;
-  const auto rank = [&held](const Connection* one) {
-    return std::pair(held[one->client], one->waiting);
-  };
+  std::tuple<size_t, bool, bool> victim_rank;
+  // The oldest handshakes are spared, so that some of a crowd always finish. But only in half of
+  // the places, or clients that stall in them would leave a newcomer no time for its own.
+  size_t to_spare = limits.max_connections / 2;
   for (const auto& one : connections) {
     const bool gives_way = one->waiting || held[one->client] > held[newcomer] + 1;
     if (!one->socket.is_open() || !gives_way) continue;
-    if (victim == nullptr || rank(one.get()) > rank(victim)) victim = one.get();
+    const bool is_spared = to_spare > 0 && one->is_logging_in();
+    if (is_spared) --to_spare;
+    const std::tuple rank(held[one->client], one->waiting, !is_spared);
+    if (victim != nullptr && rank <= victim_rank) continue;
+    victim = one.get();
+    victim_rank = rank;
   }
   return victim;
 }
@@ -212,6 +224,7 @@ asio::awaitable<bool> HttpServer::Impl::ServeOne(const std::shared_ptr<Connectio
   const error_code error = co_await ReadHeader(connection, buffer, request);
   if (!connection->socket.is_open()) co_return false;  // closed in favour of another
   connection->waiting = false;
+  connection->has_asked = true;
   if (error) {
     // What is no HTTP gets an answer that says so; who left, or was too slow, gets none.
     const bool too_large =

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/thread_priority.h"
 #include "server/net/connection_table.h"
+#include "server/net/handshake_trouble.h"
 #include "server/net/steady_time.h"
 
 namespace jangada::server {
@@ -96,7 +97,7 @@ std::vector<pollfd> ConnectionAcceptor::WhatToAwait(int* timeout_ms) {
   const std::lock_guard lock(mutex_);
   const int64_t now_us = SteadyNowUs();
   CutLate(now_us);
-  int64_t wake_us = pending_.empty() ? 0 : pending_.front().since_us + options_.patience_us;
+  int64_t wake_us = now_us + options_.patience_us;
   for (PendingConnection& pending : pending_) {
     pending.polled = awaited.size();
     // Of one that is gRPC's only the end matters, which poll reports unasked.
@@ -104,6 +105,8 @@ std::vector<pollfd> ConnectionAcceptor::WhatToAwait(int* timeout_ms) {
     if (pending.state == State::kQueued) {
       events = POLLRDHUP;
       wake_us = std::min(wake_us, next_handshake_us_);
+    } else {
+      wake_us = std::min(wake_us, pending.since_us + options_.patience_us);
     }
     awaited.push_back({pending.fd, events, 0});
   }
@@ -242,6 +245,8 @@ void ConnectionAcceptor::BeginHandshakes(std::vector<Handover>& handed_over) {
       }
     }
     if (next == pending_.end()) return;
+    next->since_us = now_us;  // the wait for its turn was not the client's time
+    pending_.splice(pending_.end(), pending_, next);
     handshakes_->Begin(next->far_end, std::chrono::microseconds(options_.patience_us));
     handed_over.push_back(HandOver(next));
   }
@@ -302,8 +307,19 @@ void ConnectionAcceptor::Cut(PendingConnections::iterator pending, const char* w
   Forget(pending);
 }
 
+/// Begun handshakes have cost a signature, so they are spared. But only while they are the lesser
+/// part, or clients that stall in them would leave a newcomer no time to say hello.
 void ConnectionAcceptor::CutOldestOf(const std::string& address, const char* why) {
-  Cut(std::ranges::find(pending_, address, [](const auto& one) { return one.far_end.first; }), why);
+  const auto is_begun = [&address](const PendingConnection& one) {
+    return one.far_end.first == address && one.state == State::kHandedOver;
+  };
+  const auto begun = static_cast<size_t>(std::ranges::count_if(pending_, is_begun));
+  const bool spares_begun = 2 * begun <= by_address_.at(address);
+  const auto victim = std::ranges::find_if(pending_, [&](const PendingConnection& one) {
+    return one.far_end.first == address && is_begun(one) != spares_begun;
+  });
+  if (victim->state == State::kQueued) NoteHandshakeWaits(options_.name, address);
+  Cut(victim, why);
 }
 
 void ConnectionAcceptor::Forget(PendingConnections::iterator pending) {
@@ -315,11 +331,18 @@ void ConnectionAcceptor::Forget(PendingConnections::iterator pending) {
 }
 
 void ConnectionAcceptor::CutLate(int64_t now_us) {
-  while (!pending_.empty() && now_us - pending_.front().since_us >= options_.patience_us) {
-    if (pending_.front().state == State::kHandedOver && !options_.waits_for_admission) {
-      Forget(pending_.begin());  // it may be idle after a good handshake; its handler knows
+  const auto queued = std::ranges::find(pending_, State::kQueued, &PendingConnection::state);
+  if (queued != pending_.end() && now_us - queued->since_us > kLongHandshakeWaitUs) {
+    NoteHandshakeWaits(options_.name, queued->far_end.first);
+  }
+  for (auto next = pending_.begin();
+       next != pending_.end() && now_us - next->since_us >= options_.patience_us;) {
+    const auto late = next++;
+    if (late->state == State::kQueued) continue;  // it waits for the node
+    if (late->state == State::kHandedOver && !options_.waits_for_admission) {
+      Forget(late);  // it may be idle after a good handshake; its handler knows
     } else {
-      Cut(pending_.begin(), "it did not identify itself in time");
+      Cut(late, "it did not identify itself in time");
     }
   }
 }

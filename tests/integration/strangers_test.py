@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import os
 import resource
+import select
 import socket
 import ssl
 import struct
@@ -18,10 +19,11 @@ from collections.abc import Callable
 
 from tests.fixture.closed_cluster import ClosedCluster, Identity
 from tests.fixture.harness import process_cost
-from tests.fixture.local_cluster import PORTS
+from tests.fixture.local_cluster import PORTS, wait_until
 
 PATIENCE = 60
 STRANGERS = int(os.environ.get("JANGADA_STRANGERS", 300))
+HTTP_CONNECTIONS = 64
 ALLOWED_MIB = 128  # however many they are
 ALLOWED_THREADS = 8  # gRPC's pools grow a little when they are first used
 SASL_HANDSHAKE, SASL_AUTHENTICATE, SASL_AUTHENTICATION_FAILED = 17, 36, 58
@@ -88,6 +90,25 @@ class StrangersTest(unittest.TestCase):
             with contextlib.suppress(ConnectionError):
                 while stranger.recv(1 << 16):  # raises TimeoutError unless the node closes it
                     pass
+
+    def test_a_crowd_at_the_http_port_does_not_close_a_handshake_that_was_begun(self) -> None:
+        def is_closed(connection: socket.socket) -> bool:
+            poll = select.poll()
+            poll.register(connection, select.POLLRDHUP)
+            return bool(poll.poll(0))
+
+        context, hello = self.cluster.admin.ssl_context(), client_hello(self.cluster.admin)
+        begun = self.enterContext(context.wrap_socket(self.connect("http"), server_hostname="localhost"))
+        crowd = [self.enterContext(self.connect("http")) for _ in range(HTTP_CONNECTIONS - 1)]
+        for stranger in crowd:
+            stranger.sendall(hello)
+        for stranger in crowd:
+            self.assertTrue(stranger.recv(1))
+        self.enterContext(self.connect("http"))
+        wait_until(lambda: any(map(is_closed, [begun, *crowd])), PATIENCE, "one to give way")
+        begun.sendall(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        self.assertTrue(begun.recv(100).startswith(b"HTTP/1.1 200"))
+        self.assertIn("delayed or dropped TLS handshakes", self.cluster.run("status", check=False))
 
     def kafka_admits(self, who: Identity) -> bool:
         message = f"\0{who.name}\0{who.librdkafka()['sasl.password']}".encode()

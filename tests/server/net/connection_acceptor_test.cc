@@ -85,6 +85,27 @@ TEST_F(ConnectionAcceptorTest, CutsTheOldestTlsHandshakeForANewConnection) {
   EXPECT_TRUE(Eventually([&] { return first.IsCut(); }));
 }
 
+TEST_F(ConnectionAcceptorTest, ACrowdDoesNotCutAHandshakeThatWasBegun) {
+  Open({.pending = 4}, /*with_tls=*/true);
+  const Connection begun(door_->port());
+  begun.Say(kTlsRecord);
+  ASSERT_TRUE(WaitForHandedOver(1));
+  std::vector<Connection> crowd;
+  for (int i = 0; i < 10; ++i) crowd.emplace_back(door_->port());
+  EXPECT_TRUE(Eventually([&] { return CountCut(crowd) + (begun.IsCut() ? 1 : 0) == 7; }));
+  EXPECT_FALSE(begun.IsCut());
+}
+
+TEST_F(ConnectionAcceptorTest, TheWaitForItsTurnDoesNotCountAgainstAHandshake) {
+  Open({.patience_us = 2'000'000, .handshake_burst = 0, .handshake_interval_us = 3'600'000'000},
+       /*with_tls=*/true);
+  const Connection queued(door_->port());
+  queued.Say(kTlsRecord);
+  const Connection later(door_->port());
+  EXPECT_TRUE(Eventually([&] { return later.IsCut(); }));
+  EXPECT_FALSE(queued.IsCut());
+}
+
 TEST_F(ConnectionAcceptorTest, BeginsTlsHandshakesAtALowPriority) {
   constexpr int kNicest = 19;
   Open({}, /*with_tls=*/true);
