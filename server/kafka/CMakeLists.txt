@@ -36,7 +36,7 @@ jangada_library(jangada_kafka_protocol
 
 # The sockets that carry it.
 jangada_library(jangada_kafka
-  SOURCES net/client_stream.cc net/client_timeouts.cc net/listener.cc net/request_pipeline.cc net/session.cc
-    net/session_group.cc net/tls_handshake.cc net/tls_stream.cc
+  SOURCES net/client_stream.cc net/client_timeouts.cc net/handshake_queue.cc net/listener.cc net/reply_budget.cc
+    net/request_pipeline.cc net/session.cc net/session_group.cc net/tls_handshake.cc net/tls_stream.cc
   PUBLIC jangada_kafka_protocol jangada_net
   PRIVATE jangada_threads jangada_log jangada_tls)

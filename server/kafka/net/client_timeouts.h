@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "server/kafka/net/listener.h"
 #include "server/net/dead_peer_detector.h"
@@ -18,7 +19,7 @@ class ClientTimeouts {
   /// `options` outlives this.
   ClientTimeouts(const ListenerOptions& options, int64_t now_us)
       : options_(options),
-        accepted_us_(now_us),
+        login_checked_us_(now_us),
         active_us_(now_us),
         dead_peer_detector_(options.vanished_ms) {}
 
@@ -41,8 +42,11 @@ class ClientTimeouts {
 
   bool HasVanished(int fd, int64_t now_us) { return dead_peer_detector_.HasVanished(fd, now_us); }
   bool IsIdle(int64_t now_us) const { return now_us - active_us_ > options_.idle_timeout_us; }
-  bool LogsInSlowly(int64_t now_us) const {
-    return now_us - accepted_us_ > options_.login_timeout_us;
+  /// Asked until the client has logged in. Only its own time counts.
+  bool LogsInSlowly(bool is_nodes_turn, int64_t now_us);
+  /// `last_shortage`: AnswerBudget::LastShortageBy. Whether it has risen since the last call.
+  bool SeesNewShortage(uint64_t last_shortage) {
+    return std::exchange(last_shortage_, last_shortage) < last_shortage;
   }
   /// Why the client is too slow with the write under way, which has `bytes`; nullopt: it is not.
   std::optional<std::string> TakesSlowly(int fd, size_t bytes, int64_t now_us);
@@ -53,13 +57,15 @@ class ClientTimeouts {
 
  private:
   const ListenerOptions& options_;
-  const int64_t accepted_us_;
+  int64_t login_checked_us_;
+  int64_t login_us_ = 0;        // the client's own time until then
   int64_t active_us_;           // the last time that anything was read or written
   int64_t read_us_ = 0;         // the last time that anything was read
   int64_t frame_since_us_ = 0;  // of the frame under way
   int64_t write_since_us_ = 0;  // of the write under way
   int64_t taken_us_ = 0;        // the last time that the client took anything of it
   int unsent_bytes_ = 0;        // that the kernel held for the client at the last check
+  uint64_t last_shortage_ = 0;
   DeadPeerDetector dead_peer_detector_;
 };
 

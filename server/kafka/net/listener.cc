@@ -65,6 +65,7 @@ struct Listener::Impl {
               .shard = *shard,
               .dispatcher = dispatcher,
               .options = options,
+              .reply_budget = *reply_budget,
               .max_handshakes = std::max<size_t>(1, options.max_handshakes / shards.size())},
           [this](const std::string& address) { Leave(address); }));
     }
@@ -83,6 +84,9 @@ struct Listener::Impl {
   const std::shared_ptr<MemoryBudget> request_bytes = std::make_shared<MemoryBudget>(
       options.max_request_bytes_in_flight,
       std::max(options.max_request_bytes_in_flight, options.max_request_bytes));
+  const std::shared_ptr<ReplyBudget> reply_budget =
+      std::make_shared<ReplyBudget>(options.max_request_bytes_in_flight,
+                                    options.max_request_bytes_in_flight / kKafkaAddressShare);
   std::vector<std::unique_ptr<SessionGroup>> groups;
   bool started = false;
   bool stopped = false;

@@ -37,9 +37,16 @@ void RequestPipeline::ParkNewest() {
   waiting.parked = true;
 }
 
+void RequestPipeline::ReleaseReplyRoom(bool but_for_newest) {
+  for (Slot& slot : slots_) {
+    if (!slot.reply && !(but_for_newest && &slot == &slots_.back())) slot.reply_room.Resize(0);
+  }
+}
+
 bool RequestPipeline::OnReply(uint64_t number, Reply reply) {
   Slot& waiting = slots_[number - first_slot_];
   bytes_ += FrameBytes(reply);
+  waiting.reply_room.Resize(reply.held.bytes());
   waiting.reply = std::move(reply);
   order_.OnAnswered(waiting.ordering);
   return number == first_slot_ || holds_refusal();
@@ -97,6 +104,16 @@ void RequestPipeline::Abandon(std::vector<BudgetShare>* left_behind) {
   }
   slots_.clear();
   queued_.reset();
+}
+
+size_t RequestPipeline::BudgetedBytes() const {
+  size_t bytes = queued_ ? queued_->share.bytes() : 0;
+  const auto add = [&bytes](const Slot& slot) {
+    bytes += slot.request.bytes() + (slot.reply ? slot.reply->held.bytes() : 0);
+  };
+  std::ranges::for_each(slots_, add);
+  std::ranges::for_each(writing_, add);
+  return bytes;
 }
 
 std::optional<int64_t> RequestPipeline::OldestProduceUs() const {

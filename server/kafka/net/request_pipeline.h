@@ -13,6 +13,7 @@
 
 #include "base/memory_budget.h"
 #include "server/kafka/call.h"
+#include "server/kafka/net/reply_budget.h"
 #include "server/kafka/request_order.h"
 
 namespace jangada::server::kafka {
@@ -31,6 +32,7 @@ class RequestPipeline {
     BudgetShare request;
     Ordering ordering = Ordering::kExclusive;
     std::optional<int64_t> produce_since_us = {};  // when it was read, if it is a produce
+    ReplyBudget::Share reply_room = {};            // if the reply may be long
     std::optional<Reply> reply = {};
     bool parked = false;  // it may wait for minutes: for the other members of a group
     size_t bytes() const { return request.bytes() + (reply ? FrameBytes(*reply) : 0); }
@@ -56,6 +58,11 @@ class RequestPipeline {
   void SetNewestParks(bool parks) { newest_parks_ = parks; }
   /// The handler of the newest request has let go of its frame.
   void ParkNewest();
+  bool newest_awaits_long_reply() const {
+    return !slots_.empty() && !slots_.back().reply && slots_.back().reply_room.bytes() > 0;
+  }
+  /// Unanswered requests give back the room that they have reserved for their replies.
+  void ReleaseReplyRoom(bool but_for_newest);
 
   // ---- replies ----
 
@@ -79,6 +86,8 @@ class RequestPipeline {
   size_t size() const { return slots_.size(); }
   /// Of all started requests and their replies.
   size_t bytes() const { return bytes_; }
+  /// What all its requests and replies hold of their address's budget, which is not records.
+  size_t BudgetedBytes() const;
   bool is_behind_parked() const {
     return !slots_.empty() && !slots_.front().reply && slots_.front().parked;
   }

@@ -6,8 +6,11 @@
 #include <chrono>
 #include <utility>
 
+#include "base/coding.h"
 #include "base/log.h"
+#include "server/broker/handover_wait.h"
 #include "server/kafka/apis.h"
+#include "server/kafka/long_replies.h"
 #include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
 #include "server/kafka/net/tls_handshake.h"
@@ -33,6 +36,11 @@ constexpr size_t kSmallReply = 4 << 10;
 constexpr size_t kReadAheadBytes = 128 << 10;
 /// A muted connection looks so often whether the quotas have changed.
 constexpr int64_t kMutedCheckUs = 1'000'000;
+/// A request keeps the room for its reply so long after its handler has run. Then it waits for
+/// something slow, such as a new topic, and must not hold up the other clients of its address.
+constexpr std::chrono::microseconds kLongestReservation{250'000};
+static_assert(kLongestReservation.count() > HandoverWait::kLongestUs,
+              "a crowd's Metadata waits for a handover together, and is then answered at once");
 
 /// At once, not when it is written: many may come in one moment.
 void CountIn(const std::shared_ptr<MemoryBudget>& budget, Reply* reply) {
@@ -56,15 +64,17 @@ Session::Session(asio::ip::tcp::socket socket, std::string address,
       stream_(std::move(socket), group.buffers(), [this] { timeouts_.OnWritten(group_.NowUs()); }),
       cutter_(group.options().max_request_bytes),
       memory_(std::move(request_bytes)),
+      reservation_(group.reply_budget(), address_),
       timeouts_(group.options(), group.NowUs()),
       reader_wake_(stream_.socket().get_executor(), asio::steady_timer::time_point::max()),
-      writer_wake_(stream_.socket().get_executor(), asio::steady_timer::time_point::max()) {}
+      writer_wake_(stream_.socket().get_executor(), asio::steady_timer::time_point::max()),
+      reservation_end_(stream_.socket().get_executor()) {}
 
 void Session::Start() {
   connection_->OnResume([self = weak_from_this()] {
     const auto session = self.lock();
     if (session == nullptr) return;
-    session->pipeline_.ParkNewest();
+    session->OnStarted();
     session->reader_wake_.cancel();
   });
   running_loops_ = 2;
@@ -96,6 +106,8 @@ void Session::Close(const std::string& why) {
   if (handshake_ != nullptr) handshake_->OnClosed();
   reader_wake_.cancel();
   writer_wake_.cancel();
+  reservation_end_.cancel();
+  reservation_.Cancel();
   pipeline_.Abandon(&memory_.left_behind()->shares);
   memory_.CountFrame(0);
 }
@@ -122,17 +134,22 @@ void Session::SweepLogin(int64_t now_us) {
   // Only at the second sweep, so that a user who changes its own password gets the answer.
   const bool is_revoked = connection_->IsRevoked();
   if (std::exchange(was_revoked_, is_revoked) && is_revoked) return Refuse(kLoginRevoked);
-  if (handshake_ != nullptr && handshake_->IsOverdue(now_us)) {
+  if (handshake_ != nullptr && !handshake_->Sweep(now_us)) {
     return Refuse("its TLS handshake took too long");
   }
-  if (connection_->must_log_in() && !connection_->verifying() && timeouts_.LogsInSlowly(now_us)) {
-    Refuse("it did not authenticate in time");
-  }
+  if (!connection_->must_log_in()) return;
+  const bool is_nodes_turn = handshake_ != nullptr
+                                 ? handshake_->IsNodesTurn()
+                                 : connection_->verifying() || memory_.is_waiting();
+  if (timeouts_.LogsInSlowly(is_nodes_turn, now_us)) Refuse("it did not authenticate in time");
 }
 
 void Session::SweepReplies(int64_t now_us) {
   if (const size_t bytes = pipeline_.writing_bytes(); bytes > 0) {
-    if (const auto why = timeouts_.TakesSlowly(stream_.fd(), bytes, now_us)) return Close(*why);
+    const bool is_in_the_way = IsInTheWay();
+    const std::optional<std::string> why = timeouts_.TakesSlowly(stream_.fd(), bytes, now_us);
+    if (why && is_in_the_way) return Refuse(*why + ", and there was no buffer space for others");
+    if (why && timeouts_.IsIdle(now_us)) return Close(*why);
   }
   if (!pipeline_.is_behind_parked()) return;
   const RequestPipeline::Queued* queued = pipeline_.queued();
@@ -144,7 +161,14 @@ void Session::SweepReplies(int64_t now_us) {
   }
 }
 
+bool Session::IsInTheWay() {
+  const AnswerBudget& records = group_.dispatcher().shared().fetch_bytes;
+  return timeouts_.SeesNewShortage(records.LastShortageBy(connection_->address())) ||
+         (memory_.full() && pipeline_.BudgetedBytes() > kSmallReply);
+}
+
 void Session::SweepRequests(int64_t now_us) {
+  if (handshake_ != nullptr && handshake_->IsNodesTurn()) return;
   if (HasEnough() || MutedUs() > 0 || (HasFrame() && !memory_.is_waiting())) {
     return timeouts_.OnNotReading(now_us);
   }
@@ -199,6 +223,7 @@ asio::awaitable<void> Session::ReadLoop() {
   while (!closed_ && !(draining_ && !HasFrame())) {
     if (const int64_t muted_us = MutedUs(); muted_us > 0) {
       // The clients at its address must not wait for a buffer that it will not fill for long.
+      reservation_.Cancel();
       cutter_.ShrinkToFit();
       memory_.CountFrame(cutter_.held_bytes() > kReadAheadBytes ? cutter_.held_bytes() : 0);
       reader_wake_.expires_after(std::chrono::microseconds(std::min(muted_us, kMutedCheckUs)));
@@ -273,14 +298,14 @@ void Session::HandOn() {
 
 bool Session::QueuedMayStart() const {
   const RequestPipeline::Queued* queued = pipeline_.queued();
-  return queued != nullptr && !connection_->is_with_workers() &&
+  return queued != nullptr && !connection_->is_with_workers() && !reservation_.is_waiting() &&
          pipeline_.MayStart(queued->ordering);
 }
 
 std::optional<Bytes> Session::TakeFrame() {
   if (connection_->is_with_workers()) return std::nullopt;
   if (const RequestPipeline::Queued* queued = pipeline_.queued()) {
-    if (!QueuedMayStart()) return std::nullopt;
+    if (!QueuedMayStart() || !ReserveReplyRoom(queued->frame)) return std::nullopt;
     Bytes frame = queued->frame;
     pipeline_.DropQueued();
     return frame;
@@ -288,10 +313,25 @@ std::optional<Bytes> Session::TakeFrame() {
   std::optional<Bytes> frame = cutter_.Next();
   if (!frame || RefusesBeforeLogin(frame->size())) return std::nullopt;
   const Ordering ordering = OrderingOf(frame->view());
-  if (pipeline_.MayStart(ordering)) return frame;
+  if (pipeline_.MayStart(ordering) && ReserveReplyRoom(*frame)) return frame;
   BudgetShare share = memory_.Take(frame->size());
   pipeline_.Queue({*std::move(frame), ordering, std::move(share)});
   return std::nullopt;
+}
+
+bool Session::ReserveReplyRoom(const Bytes& frame) {
+  if (connection_->must_log_in() || connection_->expects_raw_message()) return true;
+  if (frame.size() < sizeof(int16_t) || !MayHaveLongReply(LoadBig<int16_t>(frame.data())))
+    return true;
+  return reservation_.TryReserve(
+      [mailbox = group_.mailbox(), self = weak_from_this()](ReplyBudget::Share share) {
+        mailbox->Post([self, share = std::move(share)]() mutable {
+          const auto session = self.lock();
+          if (session == nullptr) return;
+          session->reservation_.OnGranted(std::move(share));
+          session->reader_wake_.cancel();
+        });
+      });
 }
 
 void Session::OnFrame(Bytes frame) {
@@ -304,7 +344,8 @@ void Session::OnFrame(Bytes frame) {
   const uint64_t number =
       pipeline_.Start({.request = memory_.Take(frame.size()),
                        .ordering = OrderingOf(frame.view()),
-                       .produce_since_us = is_produce ? std::optional(now_us) : std::nullopt});
+                       .produce_since_us = is_produce ? std::optional(now_us) : std::nullopt,
+                       .reply_room = reservation_.Take()});
   const bool was_served = connection_->was_served();
   pipeline_.SetNewestParks(group_.dispatcher().Dispatch(
       std::move(frame), gone_,
@@ -317,7 +358,18 @@ void Session::OnFrame(Bytes frame) {
       },
       connection_, order_));
   if (!was_served && connection_->was_served()) group_.Prove(stream_.fd());
-  if (!connection_->is_with_workers()) pipeline_.ParkNewest();
+  if (!connection_->is_with_workers()) OnStarted();
+}
+
+void Session::OnStarted() {
+  pipeline_.ParkNewest();
+  if (!pipeline_.newest_awaits_long_reply()) return;
+  reservation_end_.expires_after(kLongestReservation);
+  reservation_end_.async_wait([self = weak_from_this()](const error_code& cancelled) {
+    const auto session = cancelled ? nullptr : self.lock();
+    if (session == nullptr) return;
+    session->pipeline_.ReleaseReplyRoom(session->connection_->is_with_workers());
+  });
 }
 
 bool Session::HasEnough() const {

@@ -19,6 +19,7 @@
 #include "server/kafka/net/client_timeouts.h"
 #include "server/kafka/net/frame_cutter.h"
 #include "server/kafka/net/rejected_batches.h"
+#include "server/kafka/net/reply_reservation.h"
 #include "server/kafka/net/request_memory.h"
 #include "server/kafka/net/request_pipeline.h"
 
@@ -52,6 +53,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void Refuse(const std::string& why);
   void SweepLogin(int64_t now_us);
   void SweepReplies(int64_t now_us);
+  /// Whether other clients lack memory that this connection holds.
+  bool IsInTheWay();
   void SweepRequests(int64_t now_us);
 
   /// Ends with TLS established, with plaintext where the listener takes both, or closed.
@@ -68,7 +71,11 @@ class Session : public std::enable_shared_from_this<Session> {
   void HandOn();
   /// The next request if it may start. If it may not, it is queued.
   std::optional<Bytes> TakeFrame();
+  /// False: the request may have a long reply, and waits for its room.
+  bool ReserveReplyRoom(const Bytes& frame);
   void OnFrame(Bytes frame);
+  /// The handler of the newest request has run.
+  void OnStarted();
   /// A whole request was read, and is not handed on yet.
   bool HasFrame() const { return pipeline_.queued() != nullptr || cutter_.has_whole(); }
   bool QueuedMayStart() const;
@@ -98,11 +105,13 @@ class Session : public std::enable_shared_from_this<Session> {
   std::shared_ptr<TlsHandshake> handshake_;  // while it runs
   FrameCutter cutter_;
   RequestMemory memory_;  // outlives the shares in pipeline_
+  ReplyReservation reservation_;
   RequestPipeline pipeline_;
   RejectedBatches rejected_batches_;
   ClientTimeouts timeouts_;
   boost::asio::steady_timer reader_wake_;  // cancelled to wake; expires only while muted
   boost::asio::steady_timer writer_wake_;
+  boost::asio::steady_timer reservation_end_;
   int running_loops_ = 0;
   bool closed_ = false;
   bool draining_ = false;

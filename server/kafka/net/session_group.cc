@@ -75,6 +75,7 @@ void SessionGroup::ArmSweep() {
     sweep_armed_ = false;
     if (!error) {
       for (const auto& [key, session] : sessions_) session->Sweep(NowUs());
+      handshakes_.Advance(NowUs());
       NoteProduceWaits();
     }
     ArmSweep();

@@ -14,9 +14,10 @@
 #include "base/log_rate_limiter.h"
 #include "base/memory_budget.h"
 #include "server/kafka/dispatcher.h"
-#include "server/kafka/net/handshake_slots.h"
+#include "server/kafka/net/handshake_queue.h"
 #include "server/kafka/net/listener.h"
 #include "server/kafka/net/mailbox.h"
+#include "server/kafka/net/reply_budget.h"
 #include "server/kafka/net/session.h"
 
 namespace jangada::server::kafka {
@@ -27,6 +28,7 @@ class SessionGroup {
     Shard& shard;
     Dispatcher& dispatcher;
     const ListenerOptions& options;
+    ReplyBudget& reply_budget;
     size_t max_handshakes = 1;  // its share of the node's
   };
 
@@ -51,8 +53,9 @@ class SessionGroup {
   const ListenerOptions& options() const { return context_.options; }
   Dispatcher& dispatcher() const { return context_.dispatcher; }
   const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
+  ReplyBudget& reply_budget() const { return context_.reply_budget; }
   StreamBuffers& buffers() { return buffers_; }
-  HandshakeSlots& handshakes() { return handshakes_; }
+  HandshakeQueue& handshakes() { return handshakes_; }
   /// REQUIRES: a listener has TLS.
   security::Security& security() const { return *dispatcher().shared().options.security; }
   int64_t NowUs() const { return context_.dispatcher.shared().NowUs(); }
@@ -71,7 +74,7 @@ class SessionGroup {
   const std::shared_ptr<Mailbox> mailbox_;
 
   StreamBuffers buffers_;
-  HandshakeSlots handshakes_{context_.max_handshakes};
+  HandshakeQueue handshakes_{context_.max_handshakes};
   boost::asio::steady_timer sweep_;
   bool sweep_armed_ = false;
   std::map<Session*, std::shared_ptr<Session>> sessions_;

@@ -1,12 +1,15 @@
 #include "server/kafka/net/tls_handshake.h"
 
+#include <poll.h>
+
 #include <boost/asio/write.hpp>
-#include <chrono>
+#include <optional>
 #include <utility>
 
 #include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
 #include "server/kafka/net/tls_stream.h"
+#include "server/net/handshake_trouble.h"
 #include "server/net/tls_context.h"
 #include "server/security/worker_pool.h"
 
@@ -21,7 +24,16 @@ using boost::system::error_code;
 constexpr char kHandshakeRecord = 0x16;
 /// All that a client may send for a handshake, its certificates included.
 constexpr size_t kMaxHandshakeBytes = 64 << 10;
-constexpr std::chrono::milliseconds kSlotRetry{250};
+/// A handshake whose client has taken so long may be evicted for another.
+constexpr int64_t kHandshakeStalledUs = 2'000'000;
+/// An ordinary handshake has a few steps. Beyond these all time counts against the client, or one
+/// that sends byte by byte could keep it the node's turn for ever.
+constexpr int kOrdinarySteps = 16;
+
+bool HasHungUp(tcp::socket& socket) {
+  pollfd polled{.fd = socket.native_handle(), .events = POLLRDHUP, .revents = 0};
+  return poll(&polled, 1, 0) > 0;
+}
 
 }  // namespace
 
@@ -39,15 +51,48 @@ TlsHandshake::TlsHandshake(tcp::socket& socket, const std::string& address,
       address_(address),
       listener_(listener),
       group_(group),
-      wake_(socket.get_executor(), asio::steady_timer::time_point::max()) {
-  if (listener.tls == TlsMode::kRequired) since_us_ = group.NowUs();
-}
+      wake_(socket.get_executor(), asio::steady_timer::time_point::max()),
+      stage_since_us_(group.NowUs()) {}
 
 const std::shared_ptr<TlsStream>& TlsHandshake::stream() const { return work_->stream; }
 
-bool TlsHandshake::IsOverdue(int64_t now_us) const {
-  return since_us_ && now_us - *since_us_ > group_.options().handshake_timeout_us;
+// ---- whose time it is ----
+
+void TlsHandshake::Enter(Stage stage) {
+  const int64_t now_us = group_.NowUs();
+  if (stage_ == Stage::kClientsTurn || steps_ >= kOrdinarySteps)
+    client_us_ += now_us - stage_since_us_;
+  stage_ = stage;
+  stage_since_us_ = now_us;
 }
+
+bool TlsHandshake::IsNodesTurn() const {
+  if (steps_ >= kOrdinarySteps) return false;
+  error_code ignored;
+  return stage_ == Stage::kQueued || stage_ == Stage::kAtWorker || socket_.available(ignored) > 0;
+}
+
+int64_t TlsHandshake::ClientUs(int64_t now_us) const {
+  return IsNodesTurn() ? 0 : client_us_ + now_us - stage_since_us_;
+}
+
+bool TlsHandshake::IsStalled(int64_t now_us) const {
+  return ClientUs(now_us) >= kHandshakeStalledUs;
+}
+
+bool TlsHandshake::Sweep(int64_t now_us) {
+  if (stage_ == Stage::kFirstByte && listener_.tls != TlsMode::kRequired) return true;
+  if (stage_ != Stage::kQueued) return ClientUs(now_us) <= group_.options().handshake_timeout_us;
+  if (now_us - stage_since_us_ > kLongHandshakeWaitUs) NoteHandshakeWaits("Kafka", address_);
+  return !HasHungUp(socket_);
+}
+
+void TlsHandshake::OnBegun() {
+  Enter(Stage::kClientsTurn);
+  wake_.cancel();
+}
+
+// ---- the handshake ----
 
 asio::awaitable<TlsHandshake::Outcome> TlsHandshake::Run() {
   char first = 0;
@@ -59,15 +104,17 @@ asio::awaitable<TlsHandshake::Outcome> TlsHandshake::Run() {
     co_return End(Outcome::kFailed,
                   "the client does not speak TLS; set its security.protocol to SSL or SASL_SSL");
   }
-  since_us_ = group_.NowUs();
-  const auto evict = [this] { Evict(); };
-  while (!IsInterrupted() && !group_.handshakes().TryTake(this, address_, group_.NowUs(), evict)) {
-    wake_.expires_after(kSlotRetry);
-    co_await wake_.async_wait(kAwait);
+  Enter(Stage::kQueued);
+  HandshakeQueue& queue = group_.handshakes();
+  queue.Add(this, group_.NowUs());
+  while (!IsInterrupted() && stage_ == Stage::kQueued) co_await wake_.async_wait(kAwait);
+  Outcome outcome = Outcome::kClosed;
+  if (IsInterrupted() || HasHungUp(socket_)) {
+    outcome = Interrupted();  // no signature for a client that has given up
+  } else {
+    outcome = co_await RunSteps();
   }
-  wake_.expires_at(asio::steady_timer::time_point::max());
-  const Outcome outcome = co_await RunSteps();
-  group_.handshakes().Release(this);
+  queue.Remove(this, group_.NowUs());
   co_return outcome;
 }
 
@@ -76,7 +123,7 @@ asio::awaitable<TlsHandshake::Outcome> TlsHandshake::RunSteps() {
   work_->context = group_.options().tls->ServerContext(listener_.client_certificates);
   std::vector<char>& scratch = group_.buffers().scratch;
   for (size_t received = 0; received < kMaxHandshakeBytes;) {
-    if (!IsInterrupted()) co_await socket_.async_wait(tcp::socket::wait_read, kAwait);
+    co_await socket_.async_wait(tcp::socket::wait_read, kAwait);
     if (IsInterrupted()) co_return Interrupted();
     error_code error;
     const size_t bytes = socket_.read_some(asio::buffer(scratch, TlsStream::kRecordBytes), error);
@@ -88,15 +135,20 @@ asio::awaitable<TlsHandshake::Outcome> TlsHandshake::RunSteps() {
     }
     received += bytes;
     work_->input.assign(scratch.data(), bytes);
+    Enter(Stage::kAtWorker);
     if (!SubmitStep()) {
       co_return End(Outcome::kRefused, "this node cannot take more TLS handshakes now");
     }
     while (!IsInterrupted() && !work_->complete) co_await wake_.async_wait(kAwait);
     const std::optional<Result<bool>> complete = work_->complete;
     if (IsInterrupted() || !complete) co_return Interrupted();
+    Enter(Stage::kClientsTurn);
+    ++steps_;
+    group_.handshakes().OnStepDone(this, group_.NowUs());
     const std::string output = work_->stream->TakeOutput();
     // A failed write shows in the next read.
-    if (!output.empty()) co_await asio::async_write(socket_, asio::buffer(output), kAwait);
+    if (!output.empty() && !IsInterrupted())
+      co_await asio::async_write(socket_, asio::buffer(output), kAwait);
     if (IsInterrupted()) co_return Interrupted();
     if (!complete->ok()) co_return End(Outcome::kFailed, complete->error().message);
     if (**complete) co_return Outcome::kComplete;
@@ -121,7 +173,7 @@ bool TlsHandshake::SubmitStep() {
   return group_.security().workers().TrySubmit("tls " + address_, std::move(step));
 }
 
-void TlsHandshake::Evict() {
+void TlsHandshake::OnEvicted() {
   is_evicted_ = true;
   wake_.cancel();
   error_code ignored;

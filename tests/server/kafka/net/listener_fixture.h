@@ -174,6 +174,14 @@ class KafkaListener : public DispatchFixture {
     ASSERT_TRUE(client.Send(EncodeRequest(fetch, 11)));
   }
 
+  /// Another fetch from the clients' address finds no room.
+  void LackRoomForRecords() {
+    const AnswerBudget& budget = dispatcher_.shared().fetch_bytes;
+    AnswerBudget::Share rest = budget.ShareOf("127.0.0.1");
+    rest.GrowTo(kMaxKafkaFetchBytesInFlight);
+    EXPECT_FALSE(budget.ShareOf("127.0.0.1").TryResize(1));
+  }
+
   std::unique_ptr<Shard> shards_[2];
   std::unique_ptr<Listener> listener_;
 };

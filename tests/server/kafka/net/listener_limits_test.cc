@@ -83,13 +83,40 @@ TEST_F(KafkaListener, ARequestThatNeverEndsIsClosed) {
   EXPECT_TRUE(client.Ended());
 }
 
-TEST_F(KafkaListener, APeerThatTakesNoRepliesIsClosedAndItsMemoryComesBack) {
+TEST_F(KafkaListener, APeerThatTakesNoRepliesIsClosedWhenAnotherNeedsItsRoom) {
   Start({.slow_peer_us = 300'000});
   Client client(port());
   AskForMuch(client);
   EXPECT_TRUE(AwaitConnections(1));
-  EXPECT_TRUE(AwaitConnections(0));
+  EXPECT_TRUE(testing::Eventually([&] {
+    LackRoomForRecords();
+    return listener_->connections() == 0;
+  }));
   EXPECT_EQ(dispatcher_.shared().fetch_bytes.used(), 0u);
+}
+
+TEST_F(KafkaListener, APeerThatPausesIsNotClosedWhileNobodyNeedsItsRoom) {
+  Start({.slow_peer_us = 1});
+  Client client(port());
+  AskForMuch(client, /*receive_buffer=*/64 << 10);
+  for (int sweep = 0; sweep < 3; ++sweep) {
+    Client halves[] = {Client(port()), Client(port())};  // one on each shard
+    for (Client& half : halves) ASSERT_TRUE(half.Send(Versions(1).substr(0, 6)));
+    for (Client& half : halves) ASSERT_TRUE(half.Ended());
+  }
+  EXPECT_GT(client.Receive().size(), 27'000'000u);
+}
+
+TEST_F(KafkaListener, APeerThatTakesNoRepliesIsClosedOnceItIsIdle) {
+  Start({.idle_timeout_us = 2'000'000, .slow_peer_us = 1});
+  for (int i = 0; i < 30; ++i) Produce(ProduceOf("t", BatchOf({std::string(900'000, 'v')})));
+  FetchRequest fetch{.max_bytes = 50 << 20};
+  fetch.topics = {{.name = "t", .partitions = {{.index = 0, .max_bytes = 50 << 20}}}};
+  Client client(port());
+  client.LimitReceiveBuffer(4096);
+  ASSERT_TRUE(client.Send(EncodeRequest(fetch, 11)));
+  ASSERT_FALSE(client.IsQuiet(testing::kReplyPatience));
+  EXPECT_TRUE(AwaitConnections(0));
 }
 
 TEST_F(KafkaListener, APeerThatHasVanishedIsClosedAndOneThatReadsNothingIsNot) {
@@ -111,7 +138,10 @@ TEST_F(KafkaListener, APeerThatTakesALittleNowAndThenIsClosedToo) {
   Client client(port());
   AskForMuch(client, /*receive_buffer=*/64 << 10);
   // It never stands still, and would take 27 s for what must be gone in two and a half.
-  client.TakeSlowly(1 << 20, seconds(5));
+  for (int i = 0; i < 200 && (i < 50 || listener_->connections() > 0); ++i) {
+    LackRoomForRecords();
+    client.TakeSlowly(1 << 20, milliseconds(100));
+  }
   EXPECT_EQ(listener_->connections(), 0);
 }
 
@@ -120,7 +150,10 @@ TEST_F(KafkaListener, APeerThatTakesSlowlyAndSteadilyIsNotClosed) {
   Client client(port());
   AskForMuch(client);
   // The kernel holds megabytes for it, so that the node writes nothing for seconds.
-  client.TakeSlowly(200'000, seconds(5));
+  for (int i = 0; i < 50; ++i) {
+    LackRoomForRecords();
+    client.TakeSlowly(200'000, milliseconds(100));
+  }
   EXPECT_EQ(listener_->connections(), 1);
 }
 
