@@ -155,7 +155,9 @@ TEST_F(KafkaFetch, OnlyAReplyThatIsCutForWantOfRoomIsAShortage) {
   Ask(FetchOf({0}), 11);
   EXPECT_EQ(budget.LastShortageBy(""), 0u);
   for (int i = 0; i < 2; ++i) Append(0, {std::string(100'000, 'x')});
-  Ask(FetchOf({0}), 11);
+  FetchRequest backlog = FetchOf({0});
+  backlog.topics[0].partitions[0].fetch_offset = 1;
+  Ask(backlog, 11);
   EXPECT_GT(budget.LastShortageBy(""), 0u);
   EXPECT_EQ(budget.LastShortageBy("10.0.0.1"), 0u) << "it is not in the way";
 }
