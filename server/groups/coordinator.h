@@ -207,7 +207,11 @@ class Coordinator final : public ReplicatedLog {
   /// Proposes the offsets that pass their checks, as staged ones if there is a `producer_id`.
   void WriteOffsets(CommitOffsets request, std::optional<int64_t> producer_id,
                     Callback<OffsetErrors> done);
-  FetchedOffsets Read(const FetchOffsets& request) const;
+  FetchedOffsets Read(const FetchOffsets& request);
+  /// What the group's members subscribe to. nullopt: they are no consumers, so it is not known.
+  std::optional<std::set<std::string>> TopicsReadBy(const std::string& group);
+  /// See CommittedOffset::is_topic_left.
+  std::set<std::string> TopicsLeftBy(const std::string& group);
 
   static Participant::Options ParticipantOptionsOf(const CoordinatorOptions& options);
   GroupError CheckStager(const CommitOffsets& request);

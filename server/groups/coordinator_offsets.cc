@@ -180,7 +180,7 @@ void Coordinator::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
 /// Offsets of a topic that is gone are as if they were gone already. Where the request names a
 /// topic whose offsets an undeletion would bring back, the answer is complete but carries
 /// kUnknownTopic: it holds only if this node's metadata is current, which LocalGroups confirms.
-FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
+FetchedOffsets Coordinator::Read(const FetchOffsets& request) {
   const ClusterMetadataPtr metadata = options_.metadata();
   if (metadata->version < state_.metadata_version()) {
     return {.error = GroupError::kLoading, .offsets = {}};
@@ -198,6 +198,7 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
       asked.erase(std::ranges::unique(asked).begin(), asked.end());
     }
   }
+  const auto left = request.where ? std::set<std::string>() : TopicsLeftBy(request.group);
   FetchedOffsets answer;
   for (TopicPartition& where : asked) {
     const TopicInfo* topic = TopicOf(*metadata, where);
@@ -213,6 +214,7 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
     CommittedOffset& line = answer.offsets.emplace_back();
     line.where = std::move(where);
     line.unstable = unstable;
+    line.is_topic_left = left.contains(line.where.topic);
     if (topic != nullptr) line.topic_id = topic->id;
     if (kept == nullptr) continue;
     line.offset = kept->offset;
@@ -222,35 +224,55 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
   return answer;
 }
 
+std::optional<std::set<std::string>> Coordinator::TopicsReadBy(const std::string& group) {
+  if (ConsumerGroup* consumers = FindConsumers(group)) {
+    return consumers->SubscribedTopics(*options_.metadata());
+  }
+  std::set<std::string> subscribed;
+  const Group* live = FindLive(group);
+  if (live == nullptr || live->size() == 0) return subscribed;
+  const std::string& type = live->protocol_type();
+  if (type != kConsumerProtocolType && type != kGrpcProtocolType) return std::nullopt;
+  for (const std::string& metadata : live->Subscriptions()) {
+    const auto topics = SubscribedTopics(metadata);
+    if (topics) subscribed.insert(topics->begin(), topics->end());
+  }
+  return subscribed;
+}
+
+std::set<std::string> Coordinator::TopicsLeftBy(const std::string& group) {
+  const KeptGroup* kept = state_.Find(group);
+  if (kept == nullptr || kept->size() == 0) return {};
+  const auto is_old = [oldest_ms = context_.DateMs() - options_.offsets_retention_ms](
+                          const auto& one) { return one.second.commit_ms <= oldest_ms; };
+  std::set<std::string> left;
+  for (const auto& [name, topic] : kept->topics) {
+    if (std::ranges::all_of(topic.partitions, is_old)) left.insert(name);
+  }
+  if (left.empty()) return left;
+  const std::optional<std::set<std::string>> read = TopicsReadBy(group);
+  if (!read || read->empty()) return {};  // nothing says that the members have moved on
+  for (const std::string& topic : *read) left.erase(topic);
+  return left;
+}
+
 // ---- deletion ----
 
 void Coordinator::Delete(DeleteOffsets request, Callback<OffsetErrors> done) {
   GroupError error = CheckAssigning(request.group);
-  const Group* live = FindLive(request.group);
   if (error == GroupError::kNone && !live_.contains(request.group) &&
       state_.Find(request.group) == nullptr) {
     error = GroupError::kGroupNotFound;
   }
-  // Whose members we can't read must have none.
-  std::set<std::string> subscribed;
-  if (error == GroupError::kNone && live != nullptr && live->size() > 0) {
-    const std::string& type = live->protocol_type();
-    const bool readable = type == kConsumerProtocolType || type == kGrpcProtocolType;
-    if (!readable) error = GroupError::kNonEmptyGroup;
-    for (const std::string& metadata : live->Subscriptions()) {
-      const auto topics = SubscribedTopics(metadata);
-      if (topics) subscribed.insert(topics->begin(), topics->end());
-    }
-  }
   if (error != GroupError::kNone) return done({.error = error, .each = {}});
-  if (ConsumerGroup* consumers = FindConsumers(request.group)) {
-    subscribed = consumers->SubscribedTopics(*options_.metadata());
-  }
+  const std::optional<std::set<std::string>> subscribed = TopicsReadBy(request.group);
+  // Whose members we can't read must have none.
+  if (!subscribed) return done({.error = GroupError::kNonEmptyGroup, .each = {}});
 
   OffsetErrors answer;
   DeleteOffsetsCommand command{.group = request.group, .topics = {}};
   for (const TopicPartition& where : request.where) {
-    const bool read = subscribed.contains(where.topic);
+    const bool read = subscribed->contains(where.topic);
     answer.each.push_back(read ? GroupError::kSubscribed : GroupError::kNone);
     if (!read) command.topics[where.topic].push_back(where.partition);
   }
@@ -302,10 +324,12 @@ GroupList Coordinator::List() const {
         [](const auto& group) { return ListedGroup{{}, group.protocol_type(), group.state()}; }));
     line.id = id;
     line.type = live.group ? GroupType::kClassic : GroupType::kConsumer;
+    if (const KeptGroup* kept = state_.Find(id)) line.last_used_ms = kept->idle_since_ms;
   }
   for (const auto& [id, kept] : state_.groups()) {
     if (live_.contains(id)) continue;
-    list.groups.push_back({id, kept.record.protocol_type, GroupState::kEmpty, kept.type()});
+    list.groups.push_back(
+        {id, kept.record.protocol_type, GroupState::kEmpty, kept.type(), kept.idle_since_ms});
   }
   return list;
 }

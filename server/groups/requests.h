@@ -181,6 +181,9 @@ struct CommittedOffset {
   std::string metadata;
   bool unstable = false;  // an open transaction may yet replace it
   Uuid topic_id = {};     // zero: there is no such partition
+  /// The group has members, none of them reads the topic, and it had no commit for the offsets'
+  /// retention. So it is no part of the group's lag. Set only where all offsets were asked for.
+  bool is_topic_left = false;
 };
 
 struct FetchOffsets {
@@ -285,6 +288,7 @@ struct ListedGroup {
   std::string protocol_type;
   GroupState state = GroupState::kDead;
   GroupType type = GroupType::kClassic;
+  int64_t last_used_ms = 0;  // the date of its last commit or change of members; 0: not known
 };
 
 struct GroupList {

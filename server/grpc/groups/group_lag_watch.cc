@@ -8,11 +8,13 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/printable.h"
+#include "base/troubles.h"
 #include "base/utf8.h"
 #include "server/broker/group_broker.h"
 #include "server/diagnosis/group_trends.h"
@@ -46,12 +48,25 @@ struct GroupUnderWatch {
   std::vector<int64_t> last_stable_offsets;
 };
 
+constexpr troubles::Trouble kGroupsUnmeasured{
+    .kind = "groups_unmeasured",
+    .severity = troubles::Severity::kNotice,
+    .what = "had too many consumer groups to measure the lag of all",
+    .impact = "only 1,000 have metrics: first those with members, then those that were used last",
+    .next =
+        "find unused groups with jangada group list and delete them, or lower "
+        "groups.offsets_retention_minutes"};
+
 /// Sorted by name.
 std::vector<std::string> GroupsToWatch(std::vector<ListedGroup> groups) {
+  // Groups with members go by name, since their commits would change the choice in every round.
   const auto order = [](const ListedGroup& group) {
-    return std::pair<bool, std::string_view>(group.state == GroupState::kEmpty, group.id);
+    const bool is_empty = group.state == GroupState::kEmpty;
+    return std::tuple<bool, int64_t, std::string_view>(is_empty, is_empty ? -group.last_used_ms : 0,
+                                                       group.id);
   };
   if (groups.size() > kMaxWatchedGroups) {
+    troubles::Note(kGroupsUnmeasured, "it coordinates " + std::to_string(groups.size()));
     std::ranges::nth_element(groups, groups.begin() + kMaxWatchedGroups, {}, order);
     groups.resize(kMaxWatchedGroups);
   }
@@ -149,7 +164,7 @@ void TakeCoordinatorsAnswers(const GroupDescription& description, const FetchedO
     group.last_stable_offsets.push_back(-1);
   };
   for (const CommittedOffset& offset : fetched.offsets) {
-    if (offset.offset >= 0) add(offset.where, offset.offset);
+    if (offset.offset >= 0 && !offset.is_topic_left) add(offset.where, offset.offset);
   }
   for (const TopicPartition& where : UncommittedIn(assigned, fetched, metadata)) add(where, -1);
 }

@@ -88,7 +88,9 @@ void AddPartitions(const FetchedOffsets& offsets, v1::DescribeGroupResponse* res
     std::string reader;
   };
   std::map<TopicPartition, Line> lines;
-  for (const CommittedOffset& offset : offsets.offsets) lines[offset.where].committed = offset;
+  for (const CommittedOffset& offset : offsets.offsets) {
+    if (!offset.is_topic_left) lines[offset.where].committed = offset;
+  }
   for (const auto& member : response->members()) {
     for (const auto& where : member.partitions()) {
       lines[{where.topic(), where.partition()}].reader = member.member_id();

@@ -44,6 +44,33 @@ TEST(GroupExpiry, GroupsThatNobodyUsesExpireAndThoseWithMembersDoNot) {
   EXPECT_TRUE(cluster.RunUntil([&] { return cluster.Converged(); }));
 }
 
+TEST(GroupExpiry, ATopicIsLeftOnceNoMemberReadsItAndItsLastCommitIsOld) {
+  GroupsCluster cluster({.offsets_retention_ms = 60'000});
+  const int leader = cluster.AwaitLeader();
+  cluster.AddTopic("old", 2);
+  const JoinedGroup joined = cluster.JoinAlone(leader, "g", "t");
+  const GroupMembership member = cluster.MembershipOf("g", joined);
+  const auto left_after = [&](int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      cluster.RunFor(kSecondUs);
+      EXPECT_EQ(cluster.Heartbeat(leader, "g", joined), GroupError::kNone);
+    }
+    std::vector<std::string> left;
+    for (const CommittedOffset& offset : cluster.Fetch(leader, "g").offsets) {
+      if (offset.is_topic_left) left.push_back(offset.where.topic);
+    }
+    return left;
+  };
+  cluster.Commit(leader, member, "t", 0, 1);
+  cluster.Commit(leader, member, "old", 0, 2);
+  EXPECT_TRUE(left_after(40).empty());
+  cluster.Commit(leader, member, "old", 1, 3);
+  EXPECT_TRUE(left_after(40).empty()) << "one of its partitions had a commit";
+  EXPECT_EQ(left_after(30), (std::vector<std::string>{"old", "old"}));
+  EXPECT_EQ(cluster.Fetch(leader, "g", "old", 0), 2) << "the offsets stay";
+  EXPECT_GT(cluster.at(leader).List().groups.at(0).last_used_ms, 0);
+}
+
 TEST(GroupExpiry, ALeaderWhoseClockMostNodesContradictForgetsNobody) {
   GroupsCluster cluster({.offsets_retention_ms = 60'000, .cluster_clock = true});
   const int leader = cluster.AwaitLeader();

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/troubles.h"
 #include "server/grpc/call/service_context.h"
 #include "server/grpc/groups/group_lag_watch.h"
 #include "server/grpc/groups/record_times.h"
@@ -235,6 +236,32 @@ TEST_F(GroupLagLimitsTest, GroupsMeasuredInSeveralStepsAwaitAPartitionOnce) {
   EXPECT_TRUE(AwaitWatched([](const grpc_api::WatchedGroups& groups) {
     return groups.lags.size() == 1'000 && groups.lags.back().records == 1 &&
            !groups.lags.back().complete && !groups.more_groups;
+  }));
+}
+
+TEST_F(GroupLagLimitsTest, DeadGroupsDoNotDisplaceThoseThatStillCommit) {
+  AddGroups(1'100);
+  groups_.list.answer.groups.push_back(
+      {.id = "payments", .protocol_type = {}, .state = GroupState::kEmpty, .last_used_ms = 5});
+  const uint64_t noted = troubles::Counts()["groups_unmeasured"];
+  Watch({.round_us = 600'000'000});
+  EXPECT_TRUE(AwaitWatched([](const grpc_api::WatchedGroups& groups) {
+    return groups.lags.size() == 1'000 && groups.lags.back().group == "payments";
+  }));
+  EXPECT_GT(troubles::Counts()["groups_unmeasured"], noted) << "status says so";
+}
+
+TEST_F(GroupLagLimitsTest, ATopicThatTheGroupHasLeftIsNoPartOfItsLag) {
+  AddGroups(1);
+  CommitAt({"t", 1}, 0);
+  CreateTopic("old", 1, NodeId(2));
+  CommitAt({"old", 0}, 0);
+  groups_.fetch.answer.offsets.back().is_topic_left = true;
+  for (const char* topic : {"t", "old", "old"}) Produce(Node(2), One(topic, 0, "v"));
+  EXPECT_EQ(DescribeGroup().partitions_size(), 2);
+  Watch({});
+  EXPECT_TRUE(AwaitWatched([](const grpc_api::WatchedGroups& groups) {
+    return groups.lags.size() == 1 && groups.lags[0].complete && groups.lags[0].records == 1;
   }));
 }
 
