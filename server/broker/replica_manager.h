@@ -61,6 +61,9 @@ class ReplicaManager final : public LocalReplicas {
   /// controller's executor; `done` on an unspecified thread.
   void Survey(Callback<ReplicaSurvey> done);
 
+  /// nullptr: the node has none.
+  ProducerBudget* producer_budget() const { return context_.base.producer_budget.get(); }
+
   bool has_bucket() const { return context_.base.bucket != nullptr; }
 
   /// Runs a copy of `ask(ShardReplicas&)` on every shard. `done` gets the answers in the order of

@@ -9,6 +9,7 @@
 #include "server/bucket/bucket.h"
 #include "server/cluster/feature_level.h"
 #include "server/controller/restored_cluster.h"
+#include "server/partition/producer_pressure.h"
 
 namespace jangada::server {
 namespace {
@@ -137,6 +138,9 @@ void NodeServices::OnStatusRound() {
   LookAtNodes();
   leaders_.EraseDeleted(*metadata_.Get());
   drain_->HandOverIfUnfit();
+  if (ProducerBudget* budget = replicas_->producer_budget()) {
+    ReportProducerPressure(*budget, config_.self(), *metadata_.Get(), *network_);
+  }
   if (store_->may_have_lost_groups()) CheckIfInSyncAgain();
 }
 

@@ -35,6 +35,10 @@ size_t BacklogBytes(const Allowance& allowance) {
   return std::min(NodeLimits().backlog_bytes, static_cast<size_t>(allowance.memory_bytes / 8));
 }
 
+size_t ProducerBytes(const Allowance& allowance) {
+  return static_cast<size_t>(allowance.memory_bytes / 8);
+}
+
 Config FitCache(Config config, const Allowance& allowance) {
   int64_t& bytes = config.storage.cache_bytes;
   if (bytes == Config().storage.cache_bytes) bytes = std::min(bytes, allowance.memory_bytes / 32);

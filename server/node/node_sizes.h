@@ -21,6 +21,8 @@ ShardCounts CountShards(const Config& config, const Allowance& allowance, uint32
 size_t WorkerCount(const Allowance& allowance);
 /// How many bytes may wait for the disk.
 size_t BacklogBytes(const Allowance& allowance);
+/// The limit of the ProducerBudget.
+size_t ProducerBytes(const Allowance& allowance);
 
 /// A cache of the default size follows the memory; one that the operator has sized does not.
 Config FitCache(Config config, const Allowance& allowance);

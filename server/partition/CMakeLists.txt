@@ -5,6 +5,7 @@ jangada_library(jangada_partition
           duplicate_checker.cc original_search.cc record_comparison.cc repeated_batches.cc
           abort_finder.cc fetch_waiters.cc fetcher.cc log_watchers.cc offset_finder.cc
           lost_batches.cc lost_markers.cc producer_expiry.cc records_end.cc retention.cc trimmer.cc
+          idle_producers.cc producer_admission.cc producer_budget.cc producer_pressure.cc
           cleaning_survey.cc compaction_state.cc compactor.cc dirt_gauge.cc
           mirror/fence.cc mirror/importer.cc
           bucket/chunk_retention.cc bucket/chunk_upload.cc bucket/local_trimmer.cc bucket/restorer.cc

@@ -74,8 +74,7 @@ Appender::Appender(const PartitionCore& core, MirrorFence* fence)
 
 void Appender::OnLeaderReady() {
   participant_.OnLeaderReady(state_.transactions());
-  // The first leader's first entry is the first of all.
-  unknown_producers_.Begin(core_.executor().NowUs(), /*first=*/replica_.applied() <= 1);
+  admission_.OnLeaderReady();
   waiting_.ResumeSoon();
 }
 
@@ -169,6 +168,10 @@ AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadersh
                         "this node's disk has less free space than storage.min_free_bytes; free "
                         "some, or lower the topic's retention"});
   }
+  if (batch.producer && verdict.ok()) {
+    const Status room = admission_.CheckRoom(*batch.producer, *verdict);
+    if (!room.ok()) return RefuseBatch(batch, room.error());
+  }
   if (MustAskCoordinator(batch)) return waiting_.Hold(batch);
   if (verdict.ok()) verdict = CheckInTransactions(batch, *verdict);
   const bool strange = verdict.ok() && std::holds_alternative<BatchOfUnknownProducer>(*verdict);
@@ -186,10 +189,7 @@ AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadersh
     return RefuseOtherEnd(batch, leadership);
   }
   if (strange) {
-    const bool explained = core_.options().recreated || core_.options().is_restored ||
-                           state_.producers().MayHaveForgotten();
-    const Status first =
-        unknown_producers_.Admit(*batch.producer, core_.executor().NowUs(), explained);
+    const Status first = admission_.AdmitUnknown(*batch.producer);
     if (!first.ok()) return RefuseBatch(batch, first.error());
   }
   return Propose(batch);

@@ -11,7 +11,7 @@
 #include "server/partition/mirror/fence.h"
 #include "server/partition/participant.h"
 #include "server/partition/partition_core.h"
-#include "server/partition/unknown_producers.h"
+#include "server/partition/producer_admission.h"
 #include "server/partition/valid_batch.h"
 #include "server/partition/waiting_batches.h"
 
@@ -32,7 +32,11 @@ class Appender {
   const Participant& participant() const { return participant_; }
 
   /// An entry of any type was committed, which leaves room for batches that wait.
-  void OnEntryApplied() { waiting_.ResumeSoon(); }
+  void OnEntryApplied(const raft::Entry& entry) {
+    if (entry.type == raft::EntryType::kMembership) admission_.OnMembersChanged();
+    waiting_.ResumeSoon();
+  }
+  void OnProducersExpired() { admission_.OnProducersExpired(); }
   void OnBatchApplied(const raft::Entry& entry) { proposer_.OnBatchApplied(entry); }
   void OnLeaderReady();
   void OnLeadershipLost();
@@ -65,7 +69,7 @@ class Appender {
   Participant participant_;
   BatchProposer proposer_;
   WaitingBatches waiting_;
-  UnknownProducers unknown_producers_;
+  ProducerAdmission admission_{core_};
   BatchValidator validator_;
 };
 

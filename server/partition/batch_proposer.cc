@@ -79,7 +79,7 @@ void BatchProposer::OnBatchApplied(const raft::Entry& entry) {
   if (!batch) return;
   const std::optional<uint64_t> flight = in_flight_.OnApplied(*batch);
   if (!flight || orphaned_flights_.erase(*flight) == 0) return;
-  const Producers::Appended& there = state_.producers().Find(batch->producer_id)->window.back();
+  const Producers::Appended& there = state_.producers().Find(batch->producer_id)->last();
   repeated_.OnFlightEnded(*flight, DuplicateOf(there));
 }
 

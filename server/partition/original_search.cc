@@ -13,13 +13,14 @@ OriginalSearch::OriginalSearch(const ProducerBatch& batch, const Producers::Prod
   const auto index_of = [&batch](int32_t sequence) {
     return SequenceDistance(batch.sequence, sequence);
   };
-  const int64_t last_index = index_of(producer.window.back().last_sequence);
+  const int64_t last_index = index_of(producer.last().last_sequence);
   CHECK_GE(last_index, 0);
   repeated_records_ = static_cast<int32_t>(std::min<int64_t>(batch.count, last_index + 1));
-  for (auto stored = producer.window.rbegin(); stored != producer.window.rend(); ++stored) {
-    if (index_of(stored->last_sequence) < 0) break;
-    anchor_ = {.offset = stored->base_offset, .index = index_of(stored->sequence)};
-    if (anchor_.index < batch.count) remembered_.push_back(stored->base_offset);
+  for (size_t i = producer.batches(); i-- > 0;) {
+    const Producers::Appended& stored = producer.batch(i);
+    if (index_of(stored.last_sequence) < 0) break;
+    anchor_ = {.offset = stored.base_offset, .index = index_of(stored.sequence)};
+    if (anchor_.index < batch.count) remembered_.push_back(stored.base_offset);
   }
   begin_ = anchor_.offset;
   BeginRange();

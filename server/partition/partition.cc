@@ -57,6 +57,7 @@ class Partition::Machine final : public StateMachine {
                       int64_t log_start_offset) override {
     TRY(state_.Restore(state, next_offset, log_start_offset));
     partition_.queues_.CountRuns();
+    partition_.producer_expiry_.ChargeBudget();
     return {};
   }
   void OnLeaderReady(raft::Term term) override { partition_.OnLeaderReady(term); }
@@ -93,6 +94,7 @@ void Partition::OnCommand(const PartitionCommand& command) {
   if (std::holds_alternative<MirrorCommand>(command)) return;
   if (std::holds_alternative<Divergence>(command)) return;
   if (std::holds_alternative<KeepRecords>(command)) return trimmer_.OnConfigChanged();
+  if (std::holds_alternative<ExpireProducersCommand>(command)) appender_.OnProducersExpired();
   if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) lost_batches_.OnGivenUp(*give_up);
   if (const auto* open = std::get_if<queues::OpenQueue>(&command)) queues_.OnReplaced(open->id);
   if (const auto* close = std::get_if<queues::CloseQueue>(&command)) queues_.OnReplaced(close->id);
@@ -105,7 +107,8 @@ void Partition::OnCommand(const PartitionCommand& command) {
 void Partition::OnApplied(const raft::Entry& entry, int64_t old_local_start,
                           const LogEnds& before) {
   if (state_.local_start_offset() != old_local_start) replica_.OnLogStartMoved();
-  appender_.OnEntryApplied();
+  producer_expiry_.ChargeBudget();
+  appender_.OnEntryApplied(entry);
   fetcher_.OnEntryApplied(entry, before);
   queues_.OnLogChanged();
   if (entry.type != raft::EntryType::kRecords) return;
@@ -268,13 +271,14 @@ void Partition::RepairLost(std::vector<raft::Entry> copies, int64_t cleaned,
 /// replicas.
 Result<std::vector<ProducerDescription>> Partition::DescribeProducers() const {
   std::vector<ProducerDescription> described;
-  for (const auto& [producer_id, producer] : state_.producers().all()) {
+  for (const Producers::Producer& producer : state_.producers().ById()) {
+    const int64_t producer_id = producer.id();
     const OpenTransaction* open = state_.transactions().Find(producer_id);
     described.push_back({.producer = open != nullptr
                                          ? open->begun.producer
-                                         : ProducerIdentity{producer_id, producer.epoch},
-                         .last_sequence = producer.window.back().last_sequence,
-                         .last_timestamp_ms = producer.window.back().timestamp_ms,
+                                         : ProducerIdentity{producer_id, producer.epoch()},
+                         .last_sequence = producer.last().last_sequence,
+                         .last_timestamp_ms = producer.last().timestamp_ms,
                          .transaction_first_offset = open != nullptr ? open->first_offset : -1});
   }
   return described;

@@ -11,6 +11,7 @@
 #include "server/cluster/partition_view.h"
 #include "server/cluster/topic_config.h"
 #include "server/partition/duplicate_checker.h"
+#include "server/partition/producer_budget.h"
 #include "server/partition/queues/queue_host.h"
 #include "server/partition/transaction_calls.h"
 #include "server/replication/replica_options.h"
@@ -30,6 +31,8 @@ struct PartitionOptions {
   int64_t retention_check_us = 5'000'000;         // how often a leader looks what retention removes
   int64_t producer_expiry_check_us = 60'000'000;  // ... and which producers were idle too long
   size_t max_producers = 10'000;  // remembered for idempotence; the same on every replica, for ever
+  std::shared_ptr<ProducerBudget> producer_budget = {};  // the node's; null: it has none
+
   size_t max_fetch_waiters = 10'000;    // long polls; beyond it a fetch answers at once
   size_t max_waiting_bytes = 64 << 20;  // of batches that wait for others to be committed
   size_t max_recent_aborts = 64;  // in a leader's memory; earlier ones are read from the store

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/log.h"
 
@@ -29,11 +30,16 @@ void ProducerExpiry::ArmTimer() {
 }
 
 void ProducerExpiry::CheckProducers() {
-  if (!replica_.IsReadyLeader() || state_.producers().all().empty()) return;
+  if (!replica_.IsReadyLeader() || state_.producers().size() == 0) return;
   const int64_t expiration_us =
       std::min(core_.config().producer_id_expiration_ms, INT64_MAX / 1000) * 1000;
+  std::vector<IdleProducers::Rule> rules = {{expiration_us, state_.producers().kept_if_idle()}};
+  if (const int pressure = budget_ ? budget_->PressureOfGroup(replica_) : 0; pressure > 0) {
+    // Half of the reserve stays free for new producers.
+    rules.push_back({ProducerBudget::IdleUsAt(pressure), ProducerBudget::kReservedProducers / 2});
+  }
   ExpireProducersCommand command{
-      idle_producers_.Check(state_.producers(), core_.executor().NowUs(), expiration_us)};
+      idle_producers_.Check(state_.producers(), core_.executor().NowUs(), rules)};
   if (command.idle.empty()) return;
   if (command.idle.size() > kExpireAtOnce) command.idle.resize(kExpireAtOnce);
   log::Info("producers expire group={} count={}", core_.group().value(), command.idle.size());

@@ -1,9 +1,12 @@
 // ProducerExpiry: while its replica leads, it proposes that the partition forgets the idempotent
-// producers that were idle for longer than the topic allows. On the partition's shard.
+// producers that were idle for longer than the topic allows, or than the budgets of the group's
+// nodes do. On every replica it charges the node's budget for the producers. On the partition's
+// shard.
 #pragma once
 
+#include "server/partition/idle_producers.h"
 #include "server/partition/partition_core.h"
-#include "server/partition/producers.h"
+#include "server/partition/producer_budget.h"
 
 namespace jangada::server {
 
@@ -14,6 +17,8 @@ class ProducerExpiry {
   ProducerExpiry(const ProducerExpiry&) = delete;
   ProducerExpiry& operator=(const ProducerExpiry&) = delete;
 
+  /// The state may have changed.
+  void ChargeBudget() { charge_.Set(state_.producers().bytes()); }
   void OnLeaderReady() { ArmTimer(); }
   void OnLeadershipLost();
 
@@ -25,7 +30,9 @@ class ProducerExpiry {
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();
   Replica& replica_ = core_.replica();
+  ProducerBudget* const budget_ = core_.options().producer_budget.get();
 
+  ProducerBudget::Charge charge_{budget_};
   IdleProducers idle_producers_;
   Executor::TimerId timer_ = 0;  // set while this replica leads
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <numeric>
 #include <utility>
 
 #include "base/check.h"
@@ -11,6 +12,9 @@ namespace jangada::server {
 namespace {
 
 constexpr uint32_t kSequences = uint32_t{1} << 31;  // 0 .. 2^31 - 1
+
+/// The room that a table of so many producers is given when it is compacted.
+size_t CapacityFor(size_t producers) { return producers + (producers / 8) + 4; }
 
 /// How far `sequence` lies behind `next`, around the circle.
 uint32_t Behind(int32_t sequence, int32_t next) {
@@ -70,55 +74,120 @@ int32_t ProducerBatch::last_sequence() const { return NextSequence(sequence, cou
 
 // ---- Producers ----
 
+Producers::Producer::Producer(const Producer& other)
+    : id_(other.id_),
+      last_(other.last_),
+      earlier_(other.earlier_ ? std::make_unique<Earlier>(*other.earlier_) : nullptr),
+      epoch_(other.epoch_),
+      batches_(other.batches_) {}
+
+bool Producers::Producer::operator==(const Producer& other) const {
+  if (id_ != other.id_ || epoch_ != other.epoch_ || batches_ != other.batches_) return false;
+  for (size_t i = 0; i < batches_; ++i) {
+    if (batch(i) != other.batch(i)) return false;
+  }
+  return true;
+}
+
+void Producers::Producer::Add(int16_t epoch, const Appended& batch) {
+  if (std::exchange(epoch_, epoch) != epoch) batches_ = 0;
+  if (batches_ == kWindow) {
+    std::shift_left(earlier_->begin(), earlier_->end(), 1);
+    --batches_;
+  }
+  if (batches_ > 0) {
+    if (earlier_ == nullptr) earlier_ = std::make_unique<Earlier>();
+    (*earlier_)[batches_ - 1] = last_;
+  }
+  last_ = batch;
+  ++batches_;
+}
+
+size_t Producers::RankOf(int64_t producer_id) const {
+  const auto id_at = [this](uint32_t place) { return entries_[place].id(); };
+  return std::ranges::lower_bound(by_id_, producer_id, {}, id_at) - by_id_.begin();
+}
+
 const Producers::Producer* Producers::Find(int64_t producer_id) const {
-  const auto it = producers_.find(producer_id);
-  return it == producers_.end() ? nullptr : &it->second;
+  const size_t rank = RankOf(producer_id);
+  if (rank == by_id_.size()) return nullptr;
+  const Producer& found = entries_[by_id_[rank]];
+  return found.id() == producer_id ? &found : nullptr;
 }
 
 void Producers::Apply(const ProducerBatch& batch, int64_t base_offset, int64_t timestamp_ms,
                       const OpenTransactions* open) {
-  Producer& producer = producers_[batch.producer_id];
-  if (!producer.window.empty()) by_age_.erase(producer.last_offset());
-  if (producer.epoch != batch.epoch) producer.window.clear();
-  producer.epoch = batch.epoch;
-  if (producer.window.size() == kWindow) producer.window.erase(producer.window.begin());
-  producer.window.push_back({batch.sequence, batch.last_sequence(), base_offset, timestamp_ms});
-  by_age_[base_offset] = batch.producer_id;
+  const size_t rank = RankOf(batch.producer_id);
+  const bool is_known = rank < by_id_.size() && entries_[by_id_[rank]].id() == batch.producer_id;
+  if (!is_known || by_id_[rank] + 1 != entries_.size()) {
+    if (entries_.size() == entries_.capacity()) Compact();
+    const auto end = static_cast<uint32_t>(entries_.size());
+    if (is_known) {
+      const uint32_t old_place = std::exchange(by_id_[rank], end);
+      entries_.push_back(std::exchange(entries_[old_place], Producer(batch.producer_id)));
+    } else {
+      by_id_.insert(by_id_.begin() + static_cast<std::ptrdiff_t>(rank), end);
+      entries_.emplace_back(batch.producer_id);
+    }
+  }
+  Producer& producer = entries_.back();
+  const bool had_window = producer.earlier_ != nullptr;
+  producer.Add(batch.epoch, {batch.sequence, batch.last_sequence(), base_offset, timestamp_ms});
+  if (!had_window && producer.earlier_ != nullptr) ++windows_;
   EvictOldest(open);
 }
 
+void Producers::Remove(Producer& producer) {
+  by_id_.erase(by_id_.begin() + static_cast<std::ptrdiff_t>(RankOf(producer.id())));
+  if (producer.earlier_ != nullptr) --windows_;
+  producer = Producer(producer.id());
+}
+
 void Producers::EvictOldest(const OpenTransactions* open) {
-  if (producers_.size() <= max_producers_) return;
-  const auto newest = std::prev(by_age_.end());
-  for (auto oldest = by_age_.begin(); producers_.size() > max_producers_ && oldest != newest;) {
-    if (open != nullptr && open->Find(oldest->second) != nullptr) {
-      ++oldest;
-      continue;
-    }
-    producers_.erase(oldest->second);
-    oldest = by_age_.erase(oldest);
+  for (size_t place = 0; size() > max_producers_ && place + 1 < entries_.size(); ++place) {
+    Producer& oldest = entries_[place];
+    if (oldest.is_vacant() || (open != nullptr && open->Find(oldest.id()) != nullptr)) continue;
+    Remove(oldest);
   }
 }
 
-void Producers::Expire(const Idle& idle) {
-  const auto it = producers_.find(idle.producer_id);
-  if (it == producers_.end() || it->second.last_offset() != idle.last_offset) return;
-  by_age_.erase(it->second.last_offset());
-  producers_.erase(it);
+void Producers::Compact() {
+  std::vector<Producer> kept;
+  kept.reserve(CapacityFor(size()));
+  std::vector<uint32_t> new_places(entries_.size());
+  for (size_t place = 0; place < entries_.size(); ++place) {
+    new_places[place] = static_cast<uint32_t>(kept.size());
+    if (!entries_[place].is_vacant()) kept.push_back(std::move(entries_[place]));
+  }
+  entries_ = std::move(kept);
+  for (uint32_t& place : by_id_) place = new_places[place];
+  if (by_id_.capacity() > entries_.capacity()) by_id_.shrink_to_fit();
+  by_id_.reserve(entries_.capacity());
 }
 
-void Producers::Clear() {
-  producers_.clear();
-  by_age_.clear();
+void Producers::Expire(const Idle& idle) {
+  const Producer* producer = Find(idle.producer_id);
+  if (producer == nullptr || producer->last_offset() != idle.last_offset) return;
+  Remove(entries_[producer - entries_.data()]);
+  if (entries_.capacity() > CapacityFor(CapacityFor(size()))) Compact();
+}
+
+void Producers::Clear() { *this = Producers(max_producers_); }
+
+size_t Producers::bytes() const {
+  constexpr size_t kAllocationOverhead = 16;
+  return (entries_.capacity() * sizeof(Producer)) + (by_id_.capacity() * sizeof(uint32_t)) +
+         (windows_ * (sizeof(Producer::Earlier) + kAllocationOverhead));
 }
 
 void Producers::EncodeTo(std::string* out) const {
-  AppendUnsignedVarint(out, producers_.size());
-  for (const auto& [id, producer] : producers_) {
-    AppendVarint(out, id);
-    AppendVarint(out, producer.epoch);
-    AppendUnsignedVarint(out, producer.window.size());
-    for (const Appended& batch : producer.window) {
+  AppendUnsignedVarint(out, size());
+  for (const Producer& producer : ById()) {
+    AppendVarint(out, producer.id());
+    AppendVarint(out, producer.epoch());
+    AppendUnsignedVarint(out, producer.batches());
+    for (size_t i = 0; i < producer.batches(); ++i) {
+      const Appended& batch = producer.batch(i);
       AppendVarint(out, batch.sequence);
       AppendVarint(out, batch.last_sequence);
       AppendVarint(out, batch.base_offset);
@@ -130,12 +199,15 @@ void Producers::EncodeTo(std::string* out) const {
 Status Producers::DecodeFrom(ByteReader* in) {
   const Error damaged{ErrorCode::kDataCorrupt,
                       "the producers in a partition's checkpoint are damaged"};
+  constexpr size_t kLeastEncodedBytes = 7;
   Clear();
   const uint64_t count = in->UnsignedVarint();
-  for (uint64_t i = 0; i < count && in->ok(); ++i) {
-    const int64_t id = in->Varint();
-    Producer producer;
-    producer.epoch = static_cast<int16_t>(in->Varint());
+  if (!in->ok() || count > in->remaining() / kLeastEncodedBytes) return damaged;
+  Producers read(max_producers_);
+  read.entries_.reserve(count);
+  for (uint64_t i = 0; i < count; ++i) {
+    Producer& producer = read.entries_.emplace_back(in->Varint());
+    const auto epoch = static_cast<int16_t>(in->Varint());
     const uint64_t batches = in->UnsignedVarint();
     if (batches == 0 || batches > kWindow) return damaged;
     for (uint64_t j = 0; j < batches; ++j) {
@@ -144,12 +216,22 @@ Status Producers::DecodeFrom(ByteReader* in) {
       batch.last_sequence = static_cast<int32_t>(in->Varint());
       batch.base_offset = in->Varint();
       batch.timestamp_ms = in->Varint();
-      producer.window.push_back(batch);
+      producer.Add(epoch, batch);
     }
-    if (!in->ok() || !by_age_.emplace(producer.last_offset(), id).second) return damaged;
-    if (!producers_.emplace(id, std::move(producer)).second) return damaged;
+    if (!in->ok()) return damaged;
+    if (batches > 1) ++read.windows_;
   }
-  if (!in->ok()) return damaged;
+  std::ranges::sort(read.entries_, {}, &Producer::last_offset);
+  read.by_id_.resize(count);
+  std::iota(read.by_id_.begin(), read.by_id_.end(), 0);
+  const auto id_at = [&read](uint32_t place) { return read.entries_[place].id(); };
+  std::ranges::sort(read.by_id_, {}, id_at);
+  if (std::ranges::adjacent_find(read.entries_, {}, &Producer::last_offset) !=
+          read.entries_.end() ||
+      std::ranges::adjacent_find(read.by_id_, {}, id_at) != read.by_id_.end()) {
+    return damaged;
+  }
+  *this = std::move(read);
   return Status();
 }
 
@@ -172,7 +254,7 @@ Result<BatchVerdict> ProducersInFlight::Check(const Producers& applied,
     return BatchVerdict(BatchOfUnknownProducer());
   }
 
-  const int16_t epoch = last_flight != nullptr ? last_flight->epoch : producer->epoch;
+  const int16_t epoch = last_flight != nullptr ? last_flight->epoch : producer->epoch();
   if (batch.epoch < epoch) return Fenced(batch, epoch);
   if (batch.epoch > epoch) {
     if (batch.sequence == 0) return BatchVerdict(BatchIsNew());
@@ -180,7 +262,7 @@ Result<BatchVerdict> ProducersInFlight::Check(const Producers& applied,
   }
 
   const int32_t last =
-      last_flight != nullptr ? last_flight->last_sequence() : producer->window.back().last_sequence;
+      last_flight != nullptr ? last_flight->last_sequence() : producer->last().last_sequence;
   const int32_t next = NextSequence(last, 1);
   if (batch.sequence == next) return BatchVerdict(BatchIsNew());
   if (last_flight != nullptr) {
@@ -188,21 +270,22 @@ Result<BatchVerdict> ProducersInFlight::Check(const Producers& applied,
       if (flight.batch == batch) return BatchVerdict(BatchIsInFlight{flight.flight});
     }
   }
-  if (producer == nullptr || producer->epoch != batch.epoch) {
+  if (producer == nullptr || producer->epoch() != batch.epoch) {
     const auto first = std::find_if(under_way->second.begin(), under_way->second.end(),
                                     [&](const Flight& f) { return f.batch.epoch == batch.epoch; });
     return CheckPast(batch, next, first->batch.sequence);
   }
-  const std::vector<Producers::Appended>& window = producer->window;
-  for (const Producers::Appended& there : window) {
+  for (size_t i = 0; i < producer->batches(); ++i) {
+    const Producers::Appended& there = producer->batch(i);
     if (there.sequence == batch.sequence && there.last_sequence == batch.last_sequence()) {
       return BatchVerdict(BatchIsInLog{there});
     }
   }
   // Of at most five batches under way the late one is one: the window is not full yet.
-  return CheckPast(
-      batch, next,
-      window.size() < Producers::kWindow ? std::optional(window.front().sequence) : std::nullopt);
+  return CheckPast(batch, next,
+                   producer->batches() < Producers::kWindow
+                       ? std::optional(producer->batch(0).sequence)
+                       : std::nullopt);
 }
 
 bool ProducersInFlight::RepeatsSequence(const Producers& applied,
@@ -215,7 +298,7 @@ bool ProducersInFlight::RepeatsSequence(const Producers& applied,
     return begins_by(newest.epoch, newest.last_sequence());
   }
   const Producers::Producer* producer = applied.Find(batch.producer_id);
-  return producer != nullptr && begins_by(producer->epoch, producer->window.back().last_sequence);
+  return producer != nullptr && begins_by(producer->epoch(), producer->last().last_sequence);
 }
 
 uint64_t ProducersInFlight::LastFlightOf(const ProducerBatch& batch) const {
@@ -241,34 +324,6 @@ std::optional<uint64_t> ProducersInFlight::OnApplied(const ProducerBatch& batch)
   it->second.pop_front();
   if (it->second.empty()) flights_.erase(it);
   return flight;
-}
-
-// ---- IdleProducers ----
-
-std::vector<Producers::Idle> IdleProducers::Check(const Producers& producers, int64_t now_us,
-                                                  int64_t expiration_us) {
-  std::vector<Producers::Idle> idle;
-  std::map<int64_t, Seen> seen;
-  for (const auto& [id, producer] : producers.all()) {
-    const auto before = seen_.find(id);
-    if (before == seen_.end() || before->second.last_offset != producer.last_offset()) {
-      seen[id] = {producer.last_offset(), now_us};
-      continue;
-    }
-    seen[id] = before->second;
-    if (now_us - before->second.since_us >= expiration_us) {
-      idle.push_back({id, producer.last_offset()});
-    }
-  }
-  seen_ = std::move(seen);
-  const size_t spare =
-      producers.all().size() - std::min(producers.all().size(), producers.kept_if_idle());
-  if (idle.size() > spare) {
-    std::sort(idle.begin(), idle.end(),
-              [](const auto& a, const auto& b) { return a.last_offset < b.last_offset; });
-    idle.resize(spare);
-  }
-  return idle;
 }
 
 }  // namespace jangada::server

@@ -9,16 +9,19 @@
 // then compares the records. Owned by a shard.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <map>
+#include <memory>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "base/coding.h"
+#include "base/compact_queue.h"
 #include "base/result.h"
 
 namespace jangada::server {
@@ -56,13 +59,40 @@ class Producers {
     int64_t timestamp_ms = -1;  // the batch's greatest
     friend bool operator==(const Appended&, const Appended&) = default;
   };
-  struct Producer {
-    int16_t epoch = 0;
-    /// Oldest first; never empty, at most kWindow. As long as it is not full, its first batch is
+  /// A node may hold millions, and most of them have written one batch. So only the last batch lies
+  /// in the entry itself.
+  class Producer {
+   public:
+    explicit Producer(int64_t id) : id_(id) {}
+    Producer(const Producer& other);
+    Producer& operator=(const Producer& other) { return *this = Producer(other); }
+    Producer(Producer&&) noexcept = default;
+    Producer& operator=(Producer&&) noexcept = default;
+
+    int64_t id() const { return id_; }
+    int16_t epoch() const { return epoch_; }
+    /// The size of its window: 1 to kWindow. As long as the window is not full, its first batch is
     /// the first of this epoch that the log knows.
-    std::vector<Appended> window;
-    int64_t last_offset() const { return window.back().base_offset; }
-    friend bool operator==(const Producer&, const Producer&) = default;
+    size_t batches() const { return batches_; }
+    /// The oldest is 0.
+    const Appended& batch(size_t i) const { return i + 1 == batches_ ? last_ : (*earlier_)[i]; }
+    const Appended& last() const { return last_; }
+    int64_t last_offset() const { return last_.base_offset; }
+
+    bool operator==(const Producer& other) const;
+
+   private:
+    friend class Producers;
+    using Earlier = std::array<Appended, kWindow - 1>;
+
+    void Add(int16_t epoch, const Appended& batch);
+    bool is_vacant() const { return batches_ == 0; }
+
+    int64_t id_;
+    Appended last_;
+    std::unique_ptr<Earlier> earlier_;  // null until its second batch
+    int16_t epoch_ = 0;
+    uint8_t batches_ = 0;
   };
   struct Idle {
     int64_t producer_id = -1;
@@ -74,6 +104,7 @@ class Producers {
   /// oldest is forgotten.
   explicit Producers(size_t max_producers) : max_producers_(max_producers) {}
 
+  /// Valid until the next change.
   const Producer* Find(int64_t producer_id) const;
   /// A batch was committed. Whatever is committed is taken. No producer of `open` is forgotten.
   void Apply(const ProducerBatch& batch, int64_t base_offset, int64_t timestamp_ms,
@@ -82,27 +113,46 @@ class Producers {
   void Expire(const Idle& idle);
   void Clear();
 
-  const std::map<int64_t, Producer>& all() const { return producers_; }
+  size_t size() const { return by_id_.size(); }
+  auto ById() const {
+    return by_id_ | std::views::transform(
+                        [this](uint32_t place) -> const Producer& { return entries_[place]; });
+  }
+  /// The one that appended longest ago comes first.
+  auto ByAge() const {
+    return entries_ | std::views::filter([](const Producer& one) { return !one.is_vacant(); });
+  }
+  /// The memory that they take. It may differ between replicas.
+  size_t bytes() const;
   /// So many, those that appended last, are kept however long they are idle: of who is forgotten, a
   /// batch that comes again is no known duplicate.
   size_t kept_if_idle() const { return max_producers_ / 10; }
-  bool MayHaveForgotten() const { return producers_.size() >= kept_if_idle(); }
+  bool MayHaveForgotten() const { return size() >= kept_if_idle(); }
 
   void EncodeTo(std::string* out) const;
   /// kDataCorrupt.
   Status DecodeFrom(ByteReader* in);
 
   friend bool operator==(const Producers& a, const Producers& b) {
-    return a.producers_ == b.producers_;
+    return std::ranges::equal(a.ById(), b.ById());
   }
 
  private:
+  /// Where `producer_id` is in by_id_, or belongs.
+  size_t RankOf(int64_t producer_id) const;
+  void Remove(Producer& producer);
   void EvictOldest(const OpenTransactions* open);
+  /// Drops the vacant entries, and leaves room for an eighth more.
+  void Compact();
 
   size_t max_producers_;  // constant after construction
-  // 1. by_age_ has one element for each producer: its last offset -> its id. Offsets differ.
-  std::map<int64_t, Producer> producers_;
-  std::map<int64_t, int64_t> by_age_;
+  // 1. The last offsets of entries_ ascend. A producer that appends moves to the end, and leaves a
+  //    vacant entry behind.
+  // 2. by_id_ has the place of each entry that is not vacant, in the order of their ids.
+  // 3. windows_ counts the entries that have allocated their earlier batches.
+  std::vector<Producer> entries_;
+  std::vector<uint32_t> by_id_;
+  size_t windows_ = 0;
 };
 
 /// What a leader decides about a batch.
@@ -141,24 +191,7 @@ class ProducersInFlight {
     ProducerBatch batch;
     uint64_t flight = 0;
   };
-  std::map<int64_t, std::deque<Flight>> flights_;  // by producer id; no queue is empty
-};
-
-/// Which producers were idle for too long, by the leader's own clock: it notes when it last saw
-/// each one append. A change of leader starts the wait anew, a jump of the wall clock changes
-/// nothing.
-class IdleProducers {
- public:
-  std::vector<Producers::Idle> Check(const Producers& producers, int64_t now_us,
-                                     int64_t expiration_us);
-  void Clear() { seen_.clear(); }
-
- private:
-  struct Seen {
-    int64_t last_offset = -1;
-    int64_t since_us = 0;
-  };
-  std::map<int64_t, Seen> seen_;
+  std::map<int64_t, CompactQueue<Flight>> flights_;  // by producer id; no queue is empty
 };
 
 }  // namespace jangada::server

@@ -91,8 +91,8 @@ void RepeatedBatches::OnLeadershipLost() {
 /// The search begins from the window as it is now; later appends may push the originals out of it.
 void RepeatedBatches::Enqueue(RepeatedBatch batch) {
   const Producers::Producer* producer = context_.state.producers().Find(batch.producer.producer_id);
-  if (producer == nullptr || producer->epoch != batch.producer.epoch ||
-      IsBefore(producer->window.back().last_sequence, batch.producer.sequence)) {
+  if (producer == nullptr || producer->epoch() != batch.producer.epoch ||
+      IsBefore(producer->last().last_sequence, batch.producer.sequence)) {
     return Answer(batch, NotCompared("the partition's state has changed"));
   }
   OriginalSearch search(batch.producer, *producer, context_.state.local_start_offset());

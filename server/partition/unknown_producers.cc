@@ -25,4 +25,9 @@ Status UnknownProducers::Admit(const ProducerBatch& batch, int64_t now_us, bool 
                                             " may be on its way; send it again"};
 }
 
+void UnknownProducers::DropLapsed(int64_t now_us) {
+  std::erase_if(tried_,
+                [now_us](const auto& one) { return now_us - one.second.last_us > kLapsesUs; });
+}
+
 }  // namespace jangada::server

@@ -203,6 +203,7 @@ void Replica::Step(raft::Message message) {
     return;
   }
   if (!cleaned_copies_.Admit(&message)) return;
+  if (std::holds_alternative<raft::TimeoutNow>(message.body)) handed_over_term_ = message.term + 1;
   Touch();
   core_->Step(std::move(message));
   voter_probe_.OnMessage(*core_);

@@ -184,6 +184,8 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// False while it is stopped or starts again. status() then tells of a core that it has left.
   bool IsRunning() const { return core_.running(); }
   bool IsReadyLeader() const;
+  /// Whether the leader of the term before has asked it to take over. REQUIRES: IsReadyLeader().
+  bool LeadsByHandover() const { return ready_term_ == handed_over_term_; }
   /// Check-quorum does not count time in which the shard could not run, so a leader may have been
   /// replaced for this much longer than an election takes, and not know it yet.
   int64_t RecentPauseUs() const;
@@ -326,7 +328,8 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
 
   // The role.
   raft::RoleChange role_;
-  raft::Term ready_term_ = 0;  // this term's no-op is applied here, and this replica leads it
+  raft::Term ready_term_ = 0;        // this term's no-op is applied here, and this replica leads it
+  raft::Term handed_over_term_ = 0;  // the last for which a leader told this replica to campaign
   bool joining_ = false;  // made anew beside a group that lives; `repairing` too until it is whole
   bool must_mark_join_ = false;  // by its first write
 

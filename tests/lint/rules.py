@@ -95,7 +95,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/bucket/", "s
                    "server/transactions/", "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc", "server/partition/queues/run_budget.h",
-                "base/demand_shares.h",
+                "base/demand_shares.h", "server/partition/producer_budget.",
                 "base/exit_guard", "base/monotonic_wait.h", "storage/data_folder", "base/post_window", "base/turn_clock", "base/workers",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",

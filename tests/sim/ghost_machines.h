@@ -32,9 +32,9 @@ class GhostPartition final : public GhostMachine {
   GhostPartition(size_t max_producers, Reached& reached)
       : state_(max_producers), reached_(reached) {}
   void Apply(const raft::Entry& entry) override {
-    const size_t before = state_.producers().all().size();
+    const size_t before = state_.producers().size();
     state_.Apply(entry);
-    const size_t after = state_.producers().all().size();
+    const size_t after = state_.producers().size();
     if (after < before) reached_.Count(Rare::kProducerExpired, before - after);
   }
   Bytes EncodeState() const override { return state_.Encode(); }

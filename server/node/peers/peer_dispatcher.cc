@@ -5,6 +5,7 @@
 #include "server/backup/local_backup.h"
 #include "server/broker/partition_calls.h"
 #include "server/controller/lost_disk.h"
+#include "server/partition/producer_pressure.h"
 #include "server/peer/echo.h"
 
 namespace jangada::server {
@@ -99,6 +100,9 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
     return;
   }
   if (call.method == kEchoMethod) return reply(std::move(call.payload));
+  if (call.method == kProducerPressureMethod) {
+    return reply(AnswerProducerPressure(replicas_->producer_budget(), from, call));
+  }
   if (IsRepairCall(call)) return AnswerRepairCall(call, std::move(reply));
   if (IsCleaningCall(call)) return AnswerCleaningCall(call, std::move(reply));
   if (CopyChecker::IsCall(call)) return copy_checker_->Answer(call, std::move(reply));

@@ -9,5 +9,5 @@ jangada_test(partition_tests
     partition_waiting_test.cc producers_test.cc queues/queue_handover_test.cc queues/queue_operator_test.cc
     queues/queue_progress_test.cc queues/queue_storm_test.cc queues/queue_test.cc repeated_batches_test.cc
     retention_stamps_test.cc retention_test.cc timestamp_limits_test.cc unknown_producers_test.cc
-    queues/queue_cluster.cc
+    producer_crowd_test.cc queues/queue_cluster.cc
   LIBS jangada_test_cluster)

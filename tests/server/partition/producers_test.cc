@@ -3,7 +3,13 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <limits>
+#include <map>
+
+#include "base/random.h"
+#include "server/partition/idle_producers.h"
+#include "server/partition/open_transactions.h"
 
 namespace jangada::server {
 namespace {
@@ -180,7 +186,7 @@ TEST_F(ProducersTest, BeyondTheBoundTheOneThatAppendedLongestAgoGoes) {
   for (int64_t id = 1; id <= 3; ++id) producers.Apply(Batch(0, 1, 0, id), id, 0);
   producers.Apply(Batch(1, 1, 0, 1), 10, 0);  // 1 is young again
   producers.Apply(Batch(0, 1, 0, 4), 11, 0);
-  EXPECT_EQ(producers.all().size(), 3u);
+  EXPECT_EQ(producers.size(), 3u);
   EXPECT_EQ(producers.Find(2), nullptr);
   EXPECT_NE(producers.Find(1), nullptr);
 }
@@ -208,30 +214,118 @@ TEST_F(ProducersTest, EveryTruncationOfTheEncodingIsRefused) {
   }
 }
 
+TEST(ProducersTableTest, AShortLivedProducerTakesUnder64BytesUntilItIsForgotten) {
+  Producers producers(10'000);
+  for (int64_t id = 0; id < 12'000; ++id) {
+    producers.Apply(Batch(0, 1, 0, id), id, 0);
+    if (id >= 100) {
+      ASSERT_LT(producers.bytes(), 64 * producers.size());
+    }
+  }
+  for (int64_t id = 0; id < 11'900; ++id) producers.Expire({id, id});
+  EXPECT_EQ(producers.size(), 100u);
+  EXPECT_LT(producers.bytes(), 8'000u);
+}
+
+/// The plainest form of the rules and of the stored format. Replicas of all releases must agree.
+struct ModelOfProducers {
+  struct Producer {
+    int16_t epoch = 0;
+    std::vector<Producers::Appended> window;
+  };
+
+  void Apply(const ProducerBatch& batch, int64_t offset, size_t max_producers,
+             const OpenTransactions& open) {
+    Producer& producer = all[batch.producer_id];
+    if (std::exchange(producer.epoch, batch.epoch) != batch.epoch) producer.window.clear();
+    producer.window.push_back({batch.sequence, batch.last_sequence(), offset, 7 * offset});
+    if (producer.window.size() > 5) producer.window.erase(producer.window.begin());
+    std::map<int64_t, int64_t> by_age;
+    for (const auto& [id, one] : all) by_age[one.window.back().base_offset] = id;
+    for (const auto& [last_offset, id] : by_age) {
+      if (all.size() > max_producers && last_offset != offset && !open.Find(id)) all.erase(id);
+    }
+  }
+  std::string Encoded() const {
+    std::string out;
+    AppendUnsignedVarint(&out, all.size());
+    for (const auto& [id, producer] : all) {
+      AppendVarint(&out, id);
+      AppendVarint(&out, producer.epoch);
+      AppendUnsignedVarint(&out, producer.window.size());
+      for (const Producers::Appended& one : producer.window) {
+        AppendVarint(&out, one.sequence);
+        AppendVarint(&out, one.last_sequence);
+        AppendVarint(&out, one.base_offset);
+        AppendVarint(&out, one.timestamp_ms);
+      }
+    }
+    return out;
+  }
+
+  std::map<int64_t, Producer> all;
+};
+
+TEST(ProducersTableTest, AnyHistoryGivesTheStateAndTheBytesOfTheModel) {
+  for (const size_t max_producers : {2, 25}) {
+    Random random(max_producers);
+    Producers producers(max_producers);
+    ModelOfProducers model;
+    OpenTransactions open;
+    for (int32_t offset = 0; offset < 4'000; ++offset) {
+      const auto id = static_cast<int64_t>(random.Below(random.Chance(1, 2) ? 3 : 40));
+      if (random.Chance(1, 10)) {
+        open.Begin(BeginTransaction::Unnamed({id, 0}));
+      } else if (random.Chance(1, 3)) {
+        open.End(id);
+      } else if (random.Chance(1, 10) && model.all.contains(id)) {
+        producers.Expire({id, model.all.extract(id).mapped().window.back().base_offset});
+      } else {
+        const ProducerBatch batch = Batch(offset, 1, static_cast<int16_t>(offset / 500), id);
+        producers.Apply(batch, offset, 7 * offset, &open);
+        model.Apply(batch, offset, max_producers, open);
+      }
+      std::string bytes;
+      producers.EncodeTo(&bytes);
+      ASSERT_EQ(bytes, model.Encoded()) << offset;
+      ByteReader in(bytes);
+      if (random.Chance(1, 100)) {
+        ASSERT_TRUE(producers.DecodeFrom(&in).ok());
+      }
+    }
+  }
+}
+
+std::vector<Producers::Idle> ExpiredBy(IdleProducers& idle, const Producers& producers,
+                                       int64_t now_us) {
+  const IdleProducers::Rule rule{.idle_us = 100, .kept = producers.kept_if_idle()};
+  return idle.Check(producers, now_us, {&rule, 1});
+}
+
 TEST(IdleProducersTest, ThoseThatAppendedLastAreKeptHoweverLongTheyAreIdle) {
   Producers producers(20);  // a tenth is kept
   IdleProducers idle;
   for (int64_t id = 5; id > 0; --id) {
     producers.Apply({.producer_id = id, .epoch = 0, .sequence = 0, .count = 1}, 10 - id, 0);
   }
-  EXPECT_TRUE(idle.Check(producers, 0, 100).empty());
-  const auto expired = idle.Check(producers, 1'000'000, 100);
+  EXPECT_TRUE(ExpiredBy(idle, producers, 0).empty());
+  const auto expired = ExpiredBy(idle, producers, 1'000'000);
   ASSERT_EQ(expired.size(), 3u);
   EXPECT_EQ(expired[0], (Producers::Idle{5, 5}));
   EXPECT_EQ(expired[2], (Producers::Idle{3, 7}));
   for (const auto& one : expired) producers.Expire(one);
-  EXPECT_TRUE(idle.Check(producers, 2'000'000, 100).empty());
+  EXPECT_TRUE(ExpiredBy(idle, producers, 2'000'000).empty());
 }
 
 TEST(IdleProducersTest, ProducerExpiresAfterItsLastSeenAppend) {
   Producers producers(9);
   IdleProducers idle;
   producers.Apply(Batch(0), 0, 0);
-  EXPECT_TRUE(idle.Check(producers, 0, 100).empty());
+  EXPECT_TRUE(ExpiredBy(idle, producers, 0).empty());
   producers.Apply(Batch(1), 1, 0);
-  EXPECT_TRUE(idle.Check(producers, 90, 100).empty());
-  EXPECT_TRUE(idle.Check(producers, 189, 100).empty());
-  const auto expired = idle.Check(producers, 190, 100);
+  EXPECT_TRUE(ExpiredBy(idle, producers, 90).empty());
+  EXPECT_TRUE(ExpiredBy(idle, producers, 189).empty());
+  const auto expired = ExpiredBy(idle, producers, 190);
   ASSERT_EQ(expired.size(), 1u);
   EXPECT_EQ(expired[0], (Producers::Idle{9, 1}));
 }
