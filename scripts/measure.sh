@@ -26,6 +26,8 @@
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
 #   scripts/measure.sh cores                       idle cost and most memory of nodes with 1 GiB and 2, 16 or 96 pretended cores
+#   scripts/measure.sh memory                      nodes held to 1 GiB, with 5,000 partitions, under short-lived producers,
+#                                                  small fetches and a crowd that asks for metadata; exits with 1 if one fails
 #
 # Each has --help with all its options. Builds first. Clusters live below build/, on ports of their own.
 # Exit: 0 measured (and, where records were written, all came back as acknowledged), 1 not, 2 wrong arguments.
@@ -36,7 +38,7 @@ what="${1:-}"
 shift || true
 case "$what" in
   failover | start | dev | steadiness | rolling) ;;
-  partitions | nodes | throughput | compaction | tls | bucket | page-cache | mirror | burden | cores) ;;
+  partitions | nodes | throughput | compaction | tls | bucket | page-cache | mirror | burden | cores | memory) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;

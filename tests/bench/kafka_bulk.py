@@ -82,15 +82,31 @@ def crc32c(data: bytes) -> int:
     return crc ^ 0xFFFFFFFF
 
 
-def produce(port: int, partitions: Iterable[Partition]) -> dict[Partition, int]:
-    """Appends one record to each; the offsets of those that were acknowledged."""
+def varint(number: int) -> bytes:
+    """REQUIRES: number >= 0."""
+    rest, out = 2 * number, bytearray()
+    while rest >= 0x80:
+        out.append(rest & 0x7F | 0x80)
+        rest >>= 7
+    return bytes([*out, rest])
+
+
+def batch_of(value: bytes, producer_id: int = -1) -> bytes:
+    """One record without a key. With `producer_id` it is that idempotent producer's first."""
     now_ms = int(time.time() * 1000)
-    record = b"\x0e\x00\x00\x00\x01\x02x\x00"  # no key, the value "x"
-    checked = struct.pack(">hiqqqhii", 0, 0, now_ms, now_ms, -1, -1, -1, 1) + record
-    batch = sized(bytes(8) + sized(struct.pack(">ibI", -1, 2, crc32c(checked)) + checked))
+    record = b"\x00\x00\x00\x01" + varint(len(value)) + value + b"\x00"
+    first = min(producer_id, 0)  # the epoch and the sequence number
+    checked = struct.pack(">hiqqqhii", 0, 0, now_ms, now_ms, producer_id, first, first, 1)
+    checked += varint(len(record)) + record
+    return bytes(8) + sized(struct.pack(">ibI", -1, 2, crc32c(checked)) + checked)
+
+
+def produce(port: int, partitions: Iterable[Partition], batch: bytes | None = None) -> dict[Partition, int]:
+    """Appends the batch, or one record, to each; the offsets of those that were acknowledged."""
+    records = sized(batch or batch_of(b"x"))
     topics: dict[str, list[bytes]] = {}
     for name, number in partitions:
-        topics.setdefault(name, []).append(struct.pack(">i", number) + batch)
+        topics.setdefault(name, []).append(struct.pack(">i", number) + records)
     reply = call(port, PRODUCE_V3, struct.pack(">hhi", -1, -1, TIMEOUT_MS)
                  + array([string(name) + array(parts) for name, parts in topics.items()]))
     offsets = {}
