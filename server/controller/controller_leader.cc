@@ -277,9 +277,19 @@ Result<record::Body> ControllerLeader::Plan(const request::FinalizeUpgrade&) con
   return record::Body(record::SetFeatureLevel{std::max(upgrade.next, upgrade.feature_level)});
 }
 
+/// A proposal that has timed out is still in the log, and its sender tries again. If each try were
+/// appended, the log would fall further behind, and no proposal would be answered in time again.
+Status ControllerLeader::CheckLogKeepsUp() const {
+  if (state_->overdue.index == 0) return {};
+  const raft::RaftStatus status = group_.status();
+  if (status.term != state_->overdue.term || status.commit >= state_->overdue.index) return {};
+  return Error{ErrorCode::kUnavailable, "the controller is still committing earlier changes"};
+}
+
 /// `this` outlives every proposal: the group's replica is stopped, which ends its proposals, before
 /// the controller is destroyed.
 void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done) {
+  if (const Status keeps_up = CheckLogKeepsUp(); !keeps_up.ok()) return done(keeps_up.error());
   const uint64_t id = random_.Next();
   auto* raise = std::get_if<record::SetFeatureLevel>(&body);
   if (raise != nullptr && raise->level >= kTrueHeadersFeatureLevel) {
@@ -291,7 +301,10 @@ void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done
   group_.Propose(*std::move(command), [this, id, done = std::move(done)](Status proposed) mutable {
     std::optional<Result<int64_t>> outcome = machine_.TakeOutcome(id);
     if (outcome) return done(*std::move(outcome));
-    if (!proposed.ok()) return done(proposed.error());
+    if (!proposed.ok()) {
+      if (proposed.error().code == ErrorCode::kTimeout) state_->overdue = group_.status().last;
+      return done(proposed.error());
+    }
     done(Error{
         ErrorCode::kTimeout,
         "the controller applied the request on another node: check whether the change was made"});

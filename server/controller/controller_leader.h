@@ -48,6 +48,7 @@ class ControllerLeader {
     bool membership_change_under_way = false;
     bool upgrade_under_way = false;
     std::list<Assignment> assignments_under_way;  // proposed and not applied
+    raft::Position overdue;  // the end of the log when a proposal last timed out
   };
 
   // topic_requests.cc
@@ -92,6 +93,7 @@ class ControllerLeader {
 
   using Answered = Callback<request::Answer>;
   void Handle(const request::Request& request, bool confirmed, Answered done);
+  Status CheckLogKeepsUp() const;
   void Propose(record::Body body, Callback<Result<int64_t>> done);
   bool IsUpgradeDue(const UpgradeView& upgrade) const;
   void FinalizeIfDue();

@@ -33,6 +33,9 @@ class SharedLog {
   int transfers = 0;              // that were tried
   int64_t commit_us = 0;          // a sync may take longer than the confirmation of the leader
 
+  /// The leader's status says so; the entries are applied all the same.
+  std::optional<raft::Index> commit_stops_at;
+
   void Append(const Bytes& payload) {
     raft::Entry entry;
     entry.index = ++last;
@@ -76,6 +79,7 @@ class FakeGroup final : public ControllerGroup {
     status.leader = log_.leader;
     status.role = IsReadyLeader() ? raft::Role::kLeader : raft::Role::kFollower;
     status.last.index = log_.last;
+    status.commit = log_.commit_stops_at.value_or(log_.last);
     status.membership.membership = log_.membership;
     for (const NodeId node : log_.membership.Members()) {
       status.peers.push_back({node, log_.last, true, true, false});
