@@ -36,7 +36,7 @@ bool Raft::HearsLeader() const {
   if (leading() != nullptr) return true;
   const auto* follower = std::get_if<FollowerState>(&role_);
   return follower != nullptr && follower->leader.has_value() &&
-         Since(follower->heard_at) < options_.election_ticks;
+         Since(std::max(follower->heard_at, follower->excused_at)) < options_.election_ticks;
 }
 
 /// The election restriction (thesis 3.6.1). The last position falls back to the snapshot's.
@@ -157,16 +157,20 @@ void Raft::BecomeCandidate(bool transfer) {
 }
 
 void Raft::RequestVotes(bool pre_vote, bool transfer) {
-  const VoteRequest request{.pre_vote = pre_vote, .transfer = transfer, .last = log_.last()};
+  const VoteRequest request{.transfer = transfer, .last = log_.last()};
   for (const NodeId node : membership().Members()) {
     if (node == options_.self || !membership().IsVoter(node)) continue;
     if (pre_vote) {
-      Send(node, request);
-      next_.messages.back().term = NextTerm();
+      RequestPreVote(node);
     } else {
       SendDurably(node, request);  // its own vote is durable before it asks for others'
     }
   }
+}
+
+void Raft::RequestPreVote(NodeId node) {
+  Send(node, VoteRequest{.pre_vote = true, .last = log_.last()});
+  next_.messages.back().term = NextTerm();
 }
 
 /// Counts, and acts on the outcome. A vote changed, or a replica became a candidate.

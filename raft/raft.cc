@@ -307,7 +307,7 @@ PeerStatus Raft::DescribePeer(NodeId node, const PeerState& peer) const {
   return {.node = node,
           .match = peer.progress.match(),
           .voter = membership().IsVoter(node),
-          .recently_active = Since(peer.progress.heard_at()) < options_.election_ticks,
+          .recently_active = Since(peer.ActiveAt()) < options_.election_ticks,
           .needs_snapshot = peer.progress.mode() == Progress::Mode::kSnapshot,
           .intact = peer.loss.id == 0 || peer.answered_repaired,
           .unconfirmed = peer.progress.is_unmet(),

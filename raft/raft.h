@@ -156,6 +156,16 @@ class Raft {
   /// Tick would do is send heartbeats to those, so the shell may call it less often.
   bool WaitsForSignsAndAbsentPeers() const;
 
+  // ---- congested links (server/replication/send_window.h) ----
+  /// The node of a peer was heard at `at`, but had received only what this node sent before
+  /// `delivered`. If the answer that this replica waits for cannot have come yet, the peer's
+  /// silence counts from `at`. A node that is silent, or has had the time to answer, gains nothing
+  /// by it.
+  void ExcuseSilence(NodeId node, Ticks at, Ticks delivered);
+  /// The shell had no room for a heartbeat or pre-vote request to `node`, and has now. Returns
+  /// whether one is still needed; if so, it is in the next Ready.
+  bool Resend(NodeId node);
+
   // ---- requests; refused with kNotLeader, kUnavailable (transfer under way) or kThrottled (window
   // full) ----
   /// Appends one entry; `index`, `term` of the draft are ignored and filled in. The answer says
@@ -294,6 +304,7 @@ class Raft {
   void BecomePreCandidate();
   void BecomeCandidate(bool transfer);
   void RequestVotes(bool pre_vote, bool transfer);
+  void RequestPreVote(NodeId node);
   void AfterVote();
   void CountOwnVote();
   void HandlePreVoteRequest(const Message& message, const VoteRequest& request);
@@ -338,6 +349,9 @@ class Raft {
   void HandleHeartbeatReply(const Message& message, const HeartbeatReply& reply);
   Ticks LeaderNextDue(const LeaderState& leader) const;
   bool LeaderHasReady(const LeaderState& leader) const;
+
+  // ---- congestion.cc ----
+  bool AwaitsElectionResultFrom(NodeId node) const;
 
   // ---- change.cc ----
   Position AppendMembership(Membership next);

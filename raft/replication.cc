@@ -105,7 +105,7 @@ Ticks Raft::HeartbeatAfter(Ticks tick) const {
 bool Raft::HeardQuorum() const {
   const LeaderState& leader = *leading();
   const Ticks heard = QuorumValue(membership(), [&](NodeId node) {
-    return node == options_.self ? now_ : leader.peers.at(node).progress.heard_at();
+    return node == options_.self ? now_ : leader.peers.at(node).ActiveAt();
   });
   return Since(heard) < options_.election_ticks;
 }
@@ -135,7 +135,7 @@ bool Raft::WaitsForSignsAndAbsentPeers() const {
   if (leader == nullptr || leader->transfer || log_.OldestPersist()) return false;
   const auto can_wait = [this](const auto& entry) {
     const PeerState& peer = entry.second;
-    const bool absent = Since(peer.progress.heard_at()) >= options_.election_ticks;
+    const bool absent = Since(peer.ActiveAt()) >= options_.election_ticks;
     return absent ? !peer.removed_by.has_value() : !NeedsHeartbeat(peer);
   };
   return std::ranges::all_of(leader->peers, can_wait) && HeardQuorum();

@@ -2,6 +2,7 @@
 // variant; whoever changes the role must not touch the old role's state afterwards.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -18,6 +19,7 @@ namespace jangada::raft {
 struct FollowerState {
   std::optional<NodeId> leader{};  // of the current term
   Ticks heard_at = 0;              // from the leader; meaningful while `leader` is known
+  Ticks excused_at = 0;            // see Raft::ExcuseSilence
   Index verified = 0;              // the log equals this leader's up to here
   Index leader_commit = 0;         // the greatest commit index that this leader told
   Index acknowledged = 0;          // the greatest match that the leader was told
@@ -43,6 +45,7 @@ struct PeerState {
   bool eager_commit = false;  // as Options::eager_commit, for this peer
   /// When it last said, by no message of the group, that it follows and lacks nothing.
   std::optional<Ticks> vouched_at{};
+  Ticks excused_at = 0;  // see Raft::ExcuseSilence
   /// What this peer lost while this leader knew it. It is repaired once it holds the entry at
   /// `repaired_at`, which was appended when the leader learned of the loss, and that entry is
   /// committed. Remembered afterwards, so that a late echo of it is not taken for a new loss.
@@ -50,6 +53,9 @@ struct PeerState {
   Index repaired_at = 0;
   bool told_repaired = false;      // from then on it may answer without naming the loss ...
   bool answered_repaired = false;  // ... and has done so: it knows, and votes
+
+  /// Its silence counts from here on.
+  Ticks ActiveAt() const { return std::max(progress.heard_at(), excused_at); }
 };
 
 struct Transfer {

@@ -7,6 +7,14 @@
 namespace jangada::server {
 namespace {
 
+/// On a lane without a backlog, a round is acknowledged within two intervals and a round trip.
+constexpr int64_t kLateIntervals = 3;
+constexpr int64_t kOverdueIntervals = 5;
+/// SendWindow::Limits::probe of all lanes to one peer together, and the least of one lane.
+constexpr size_t kProbeOfPeer = 32;
+constexpr size_t kLeastProbeOfLane = 8;
+constexpr uint64_t kLongestWholePauseRounds = 16;
+
 /// One turn of a shard with thousands of groups can outlast a few intervals. Taken for silence,
 /// that wakes all groups of its peers, whose turns then take as long. So there a batch counts for
 /// longer.
@@ -141,20 +149,21 @@ void BatchedHeartbeats::Round() {
   for (auto& [node, peer] : peers_) {
     for (auto& [number, lane] : peer.lanes) {
       NoteSilence(node, &lane);
-      Tell(node, number, &lane);
+      const bool has_lines = !lane.led.empty() || !lane.followed.empty();
+      if (has_lines) Tell(node, number, &lane);
+      AdvanceWindow(node, &lane, has_lines);
     }
   }
 }
 
 void BatchedHeartbeats::Tell(NodeId node, uint32_t number, Lane* lane) {
-  if (lane->led.empty() && lane->followed.empty()) return;
   // Rounds begin at the clock, so that those of a process that was started anew are others.
   if (lane->round == 0) lane->round = static_cast<uint64_t>(executor_.NowUs());
   HeartbeatBatch heartbeats{.lane = number,
                             .lanes = PeerOf(node).lane_count,
                             .sender_shards = options_.shards,
                             .round = ++lane->round,
-                            .whole = std::exchange(lane->whole_due, false),
+                            .whole = TakeWholeDue(lane),
                             .heard_round = lane->its_round,
                             .led = {},
                             .followed = {}};
@@ -180,6 +189,35 @@ void BatchedHeartbeats::Tell(NodeId node, uint32_t number, Lane* lane) {
     if (lane->followed.at(group).term == 0) lane->followed.erase(group);
   }
   transport_.SendHeartbeatBatch(node, std::move(heartbeats));
+}
+
+/// A peer asks for the whole lists in each of its rounds until they arrive. On a congested link an
+/// answer to each request would add more to the backlog than the link carries.
+bool BatchedHeartbeats::TakeWholeDue(Lane* lane) {
+  if (!std::exchange(lane->whole_due, false)) return false;
+  if (lane->round < lane->whole_round + lane->whole_pause) return false;
+  lane->whole_round = lane->round;
+  lane->whole_pause = std::clamp<uint64_t>(2 * lane->whole_pause, 1, kLongestWholePauseRounds);
+  return true;
+}
+
+void BatchedHeartbeats::AdvanceWindow(NodeId node, Lane* lane, bool has_told) {
+  if (!has_told && lane->window.IsIdle()) {
+    lane->window = {};  // the peer has fallen quiet too, and acknowledges the last rounds no more
+    return;
+  }
+  const SendWindow::Limits limits{
+      .probe = std::max(kLeastProbeOfLane, kProbeOfPeer / PeerOf(node).lane_count),
+      .patience_us = (kOverdueIntervals * options_.interval_us) + GraceUs(members_.size())};
+  lane->window.EndRound(has_told ? lane->round : lane->round + 1, clock_.NowUs(), limits,
+                        [this, node](GroupId group) -> size_t {
+                          HeartbeatMember* member = Find(group);
+                          return member == nullptr ? 0 : member->OnTurnToSend(node);
+                        });
+}
+
+bool BatchedHeartbeats::Admit(GroupId group, NodeId peer, size_t cost) {
+  return LaneOf(peer, group).window.Admit(group, cost, clock_.NowUs());
 }
 
 // ---- in ----
@@ -241,6 +279,8 @@ void BatchedHeartbeats::NoteAnswer(Lane* lane, uint64_t heard_round) {
   } else if (heard_round > lane->hears && heard_round <= lane->round) {
     lane->hears = heard_round;
     lane->answered_at_us = clock_.NowUs();
+    lane->whole_pause = 0;
+    lane->window.OnAcknowledged(heard_round);
   }
 }
 
@@ -312,6 +352,16 @@ std::optional<HeartbeatSign> BatchedHeartbeats::FromFollower(GroupId group, Node
     return std::nullopt;
   }
   return Sign(lane.answered_at_us);
+}
+
+std::optional<LateAcknowledgement> BatchedHeartbeats::Backlog(GroupId group, NodeId peer) const {
+  const Lane* lane = FindLane(peer, group);
+  if (lane == nullptr) return std::nullopt;
+  const int64_t delivered_us = lane->window.delivered_us();
+  const bool is_late = lane->answered_at_us - delivered_us > kLateIntervals * options_.interval_us;
+  if (delivered_us == 0 || !is_late) return std::nullopt;
+  return LateAcknowledgement{.at_us = Sign(lane->answered_at_us).at_us,
+                             .delivered_us = delivered_us};
 }
 
 }  // namespace jangada::server

@@ -15,6 +15,9 @@
 // So a group in which nothing happens costs nothing: its replicas arm no timer while the batched
 // heartbeats speak for them, and are woken when one falls silent.
 //
+// The peer acknowledges each round, so the rounds also measure a lane's backlog. That paces the
+// groups' own heartbeats and pre-votes (send_window.h), and tells them when an answer is only late.
+//
 // Two nodes may have different numbers of shards. Their groups are divided into lanes, as many as
 // the least common multiple of both numbers, so that each lane connects one shard here with one
 // shard there. Each lane has its own messages and lists. With equal numbers, a shard is one lane.
@@ -33,6 +36,7 @@
 #include "base/ids.h"
 #include "raft/types.h"
 #include "server/replication/listening_clock.h"
+#include "server/replication/send_window.h"
 #include "server/replication/transport.h"
 
 namespace jangada::server {
@@ -55,12 +59,20 @@ class HeartbeatMember {
   virtual void HearHeartbeats() const = 0;
   /// A peer says something else of the group than before, or fell silent.
   virtual void OnHeartbeatChange() = 0;
+  /// The group's turn in the SendWindow to `peer`: see SendWindow::Resend.
+  virtual size_t OnTurnToSend(NodeId peer) = 0;
 };
 
 /// What a peer's batched heartbeats say of a group.
 struct HeartbeatSign {
   int64_t at_us = 0;   // when it last said so, by the batched heartbeats' clock
   bool fresh = false;  // and goes on saying so, as far as can be known
+};
+
+/// A peer's last acknowledgement, if it came late. By the batched heartbeats' clock.
+struct LateAcknowledgement {
+  int64_t at_us = 0;
+  int64_t delivered_us = 0;  // the peer had received what was sent before
 };
 
 class BatchedHeartbeats {
@@ -95,7 +107,11 @@ class BatchedHeartbeats {
   /// it leads; nullopt: it does not say all of that.
   std::optional<HeartbeatSign> FromFollower(GroupId group, NodeId peer, raft::Term term,
                                             raft::Index commit) const;
-  /// Grows with each batched heartbeat that came in: while it stands still, both answers above do.
+  /// nullopt: the group's lane to `peer` has no backlog that is known.
+  std::optional<LateAcknowledgement> Backlog(GroupId group, NodeId peer) const;
+  /// Whether the group's heartbeat or pre-vote request may leave. If not, it gets OnTurnToSend.
+  bool Admit(GroupId group, NodeId peer, size_t cost);
+  /// Grows with each batched heartbeat that came in: while it stands still, so does what peers say.
   uint64_t heard() const { return heard_; }
   size_t member_count() const { return members_.size(); }
   /// By which this shard's replicas judge who is silent.
@@ -119,6 +135,9 @@ class BatchedHeartbeats {
     // once it is told.
     uint64_t round = 0;  // of the last batched heartbeat to it
     bool whole_due = true;
+    uint64_t whole_round = 0;  // the last that had the whole lists
+    uint64_t whole_pause = 0;  // rounds until the next may; grows until the peer has them
+    SendWindow window;
     std::unordered_map<GroupId, Told> led;
     std::unordered_map<GroupId, Standing> followed;
     std::unordered_set<GroupId> news_led;  // the lines that the next batched heartbeat must carry
@@ -151,6 +170,8 @@ class BatchedHeartbeats {
   void Round();
   void SetLines(Lane* lane, GroupId group, raft::Term led, const Standing& followed);
   void Tell(NodeId node, uint32_t number, Lane* lane);
+  static bool TakeWholeDue(Lane* lane);
+  void AdvanceWindow(NodeId node, Lane* lane, bool has_told);
   void NoteAnswer(Lane* lane, uint64_t heard_round);
   static void TakeLines(const HeartbeatBatch& heartbeats, Lane* lane);
   void NoteSilence(NodeId node, Lane* lane);

@@ -37,17 +37,43 @@ void GroupHeartbeats::ChoosePace() {
 void GroupHeartbeats::HearHeartbeats() const {
   if (batched_ == nullptr || !core_.running() || batched_->heard() == heard_) return;
   heard_ = batched_->heard();
-  if (!core_->IsLeader()) {
-    const std::optional<NodeId> leader = core_->leader();
-    if (!leader) return;
+  if (const std::optional<NodeId> leader = core_->leader(); leader && !core_->IsLeader()) {
     const auto sign = batched_->FromLeader(core_.group(), *leader, core_->term());
     if (sign) core_->HeardLeader(core_.TicksOf(sign->at_us));
+    if (!sign) HearBacklog(*leader);
     return;
   }
   for (const NodeId peer : core_->membership().Members()) {
     const auto sign = batched_->FromFollower(core_.group(), peer, core_->term(), core_->commit());
     if (sign) core_->HeardFollower(peer, core_.TicksOf(sign->at_us));
+    if (!sign) HearBacklog(peer);
   }
+}
+
+void GroupHeartbeats::HearBacklog(NodeId peer) const {
+  const std::optional<LateAcknowledgement> late = batched_->Backlog(core_.group(), peer);
+  if (!late) return;
+  core_->ExcuseSilence(peer, core_.TicksOf(late->at_us), core_.TicksOf(late->delivered_us));
+}
+
+/// The controller never waits behind the partitions.
+bool GroupHeartbeats::MaySend(const raft::Message& message) {
+  if (batched_ == nullptr || core_.group() == kControllerGroup) return true;
+  if (std::holds_alternative<raft::Heartbeat>(message.body)) {
+    return batched_->Admit(core_.group(), message.to, SendWindow::kHeartbeatCost);
+  }
+  const auto* request = std::get_if<raft::VoteRequest>(&message.body);
+  return request == nullptr || !request->pre_vote ||
+         batched_->Admit(core_.group(), message.to, SendWindow::kPreVoteCost);
+}
+
+size_t GroupHeartbeats::OnTurnToSend(NodeId peer) {
+  if (!core_.running()) return 0;
+  driver_.Touch();
+  const bool is_needed = core_->Resend(peer);
+  if (core_->HasReady()) driver_.ScheduleTurn();
+  if (!is_needed) return 0;
+  return core_->IsLeader() ? SendWindow::kHeartbeatCost : SendWindow::kPreVoteCost;
 }
 
 /// Whether the batched heartbeats go on saying all that this replica waits for.

@@ -34,11 +34,17 @@ class GroupHeartbeats final : public HeartbeatMember {
   /// The next heartbeat of a leader that would rest but for absent peers.
   std::optional<raft::Ticks> slow_heartbeat() const { return slow_heartbeat_; }
 
+  /// False: the message must be dropped, since the link to its receiver is congested. The core is
+  /// asked for a fresh one later.
+  bool MaySend(const raft::Message& message);
+
   HeartbeatState CurrentHeartbeatState() const override;
   void HearHeartbeats() const override;
   void OnHeartbeatChange() override;
+  size_t OnTurnToSend(NodeId peer) override;
 
  private:
+  void HearBacklog(NodeId peer) const;
   bool MayRest() const;
   std::optional<raft::Ticks> NextSlowHeartbeat() const;
 

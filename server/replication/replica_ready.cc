@@ -167,6 +167,7 @@ void Replica::OnPersisted(uint64_t number, std::vector<raft::Message> messages) 
 
 void Replica::Send(std::vector<raft::Message> messages) {
   for (raft::Message& message : messages) {
+    if (!heartbeats_.MaySend(message)) continue;
     core_.context().transport.Send(core_.group(), std::move(message));
   }
 }

@@ -49,6 +49,7 @@ struct Member final : server::HeartbeatMember {
   server::HeartbeatState CurrentHeartbeatState() const override { return heartbeat_state; }
   void HearHeartbeats() const override {}
   void OnHeartbeatChange() override {}
+  size_t OnTurnToSend(NodeId) override { return 0; }
   server::HeartbeatState heartbeat_state;
 };
 

@@ -56,7 +56,7 @@ struct Node final : Transport {
     if (!network.contains(self) || !network.contains(to)) return;
     Node& peer = *network.at(to);
     peer.busy_until_us = std::max(peer.busy_until_us, time.NowUs()) + message_us;
-    time.After(peer.busy_until_us - time.NowUs(),
+    time.After(peer.busy_until_us - time.NowUs() + latency_us,
                [&peer, arrive = std::move(arrive)]() mutable { arrive(peer.shard); });
   }
   void Send(GroupId group, raft::Message message) override {
@@ -76,6 +76,7 @@ struct Node final : Transport {
   std::map<NodeId, Node*>& network;  // those that are connected
   int64_t message_us = kMessageUs;
   int64_t busy_until_us = 0;
+  int64_t latency_us = 0;
   size_t sent = 0;
   storage::MemLogStore store;
   NoObserver observer;
@@ -237,6 +238,30 @@ TEST_F(ManyGroupsTest, ANodeThatIsDownGetsFewHeartbeatsAndRejoinsWithoutElection
   EXPECT_EQ(Elections(), before);
 }
 
+TEST_F(ManyGroupsTest, GroupsComeToRestAfterAllNodesHaveStalled) {
+  Create();
+  for (const auto& one : nodes_) one->busy_until_us = time_.NowUs() + 5 * kSecond;
+  time_.RunFor(35 * kSecond);
+  ASSERT_EQ(Totals().leaders, kGroups);
+  const size_t sent = node(1).sent + node(2).sent + node(3).sent;
+  time_.RunFor(5 * kSecond);
+  EXPECT_EQ(node(1).sent + node(2).sent + node(3).sent, sent);
+}
+
+TEST_F(ManyGroupsTest, ALeaderThatIsGoneIsReplacedThoughItsNodeIsHeardOverACongestedLink) {
+  Create();
+  const GroupId group(3);
+  const auto leads = [&](int id) { return node(id).shard.Find(group)->replica().IsReadyLeader(); };
+  ASSERT_TRUE(leads(1));
+  for (const auto& one : nodes_) one->latency_us = 200'000;
+  time_.RunFor(20 * kSecond);
+  ASSERT_TRUE(node(2).shard.batched_heartbeats().Backlog(group, NodeId(1)));
+  ASSERT_TRUE(leads(1));
+  node(1).shard.ErasePartition(group);
+  time_.RunFor(20 * kSecond);
+  EXPECT_TRUE(leads(2) || leads(3));
+}
+
 TEST_F(ManyGroupsTest, LeadersWithSlowHeartbeatsStillNoticeALostQuorum) {
   Create();
   Kill(3);
@@ -261,6 +286,7 @@ TEST_F(ManyGroupsTest, AShardWithThousandsOfGroupsWaitsLongerForALateBatch) {
     HeartbeatState CurrentHeartbeatState() const override { return {}; }
     void HearHeartbeats() const override {}
     void OnHeartbeatChange() override {}
+    size_t OnTurnToSend(NodeId) override { return 0; }
   } member;
   NoTransport transport;
   for (const uint64_t groups : {1'000U, 5'000U}) {

@@ -28,6 +28,7 @@ struct FakeMember final : server::HeartbeatMember {
   HeartbeatState CurrentHeartbeatState() const override { return heartbeat_state; }
   void HearHeartbeats() const override {}
   void OnHeartbeatChange() override { ++changes; }
+  size_t OnTurnToSend(NodeId) override { return 0; }
 
   HeartbeatState heartbeat_state;
   int changes = 0;
@@ -190,6 +191,15 @@ TEST_F(BatchedHeartbeatsTest, LostHeartbeatBatchIsNoticedAndTheListsAreToldAnew)
       << "a pulse is missing: what was said before it means nothing";
   Run(2);
   EXPECT_TRUE(LeaderIsHeard(kTerm + 1));
+}
+
+TEST_F(BatchedHeartbeatsTest, ListsThatAreStillOnTheirWayAreRepeatedLessAndLessOften) {
+  leader->lose = [](const HeartbeatBatch&) { return true; };
+  Run(64);
+  EXPECT_LE(std::ranges::count_if(leader->sent, &HeartbeatBatch::whole), 8);
+  leader->lose = nullptr;
+  Run(20);
+  EXPECT_TRUE(LeaderIsHeard());
 }
 
 TEST_F(BatchedHeartbeatsTest, LeaderIsNotVouchedForBeforeThePeerKnowsThatItLeads) {
