@@ -10,7 +10,7 @@ jangada_library(jangada_sim
     job_feeder.cc job_worker.cc kafka_probe.cc keyed_reader.cc keyed_writer.cc last_copy_run.cc last_copy_writer.cc lasting_faults.cc
     leader_prober.cc machines.cc metadata_client.cc mirror_workload.cc needless_checkpoints.cc nemesis.cc network.cc
     node.cc node_dialing.cc node_network.cc offset_race.cc operators.cc original_entries.cc
-    outage.cc outage_plan.cc outage_victims.cc partition_producer.cc partition_producer_kafka.cc
+    outage.cc outage_plan.cc outage_victims.cc overload_run.cc partition_producer.cc partition_producer_kafka.cc
     pipeline_member.cc queue_progress.cc queue_watch.cc remade_jobs.cc queue_workload.cc
     raft_checker.cc raft_cleaning.cc raft_observer.cc raft_promises.cc raft_queries.cc rot.cc routes.cc
     rule_checker.cc run.cc scenes.cc swarm.cc swarm_queries.cc
@@ -50,6 +50,9 @@ jangada_command_test(sim_last_copies_test COMMAND sim --last-copies --seeds ${se
 foreach(seed 9072 2700058 2701031 81234750)
   jangada_command_test(sim_seed_${seed}_test COMMAND sim --seed ${seed} LABELS slow)
 endforeach()
+
+# A world in which an overload passes on narrow links.
+jangada_command_test(sim_overload_test COMMAND sim --seed 23 LABELS slow)
 
 # What slow disks and links cost a record, who leads, and whom a node admits while it only learns the controller's log.
 jangada_test(sim_tests SOURCES leadership_test.cc learner_test.cc pace_test.cc LIBS jangada_sim LABELS slow)

@@ -326,9 +326,9 @@ int Main(int argc, char** argv) {
       ->type_name("KIND");
   app.add_flag("--no-faults", arguments.no_faults, "nothing goes wrong");
   std::vector<std::string> themes(kThemeNames.begin(), kThemeNames.end());
-  themes.insert(themes.end(),
-                {kTransactionWorlds, kCompactionWorlds, kQueueWorlds, kBucketWorlds, kMirrorWorlds,
-                 kChainWorlds, kConsumerProtocolWorlds, kOutageWorlds, kRackWorlds});
+  themes.insert(themes.end(), {kTransactionWorlds, kCompactionWorlds, kQueueWorlds, kBucketWorlds,
+                               kMirrorWorlds, kChainWorlds, kConsumerProtocolWorlds, kOutageWorlds,
+                               kRackWorlds, kOverloadWorlds});
   app.add_option("--list-theme", arguments.listed_theme,
                  "with --seeds: run nothing, print so many seeds whose worlds have this theme")
       ->check(CLI::IsMember(themes).description(""))

@@ -22,6 +22,20 @@ int64_t SimNetwork::DelayOf(NodeId from, NodeId to) {
                                               static_cast<uint64_t>(weather.max_delay_us)));
 }
 
+void SimNetwork::StallUplink(NodeId node, int64_t for_us) {
+  CHECK_GT(uplink_bytes_per_second_, 0);
+  int64_t& until_us = uplink_busy_until_us_[node];
+  until_us = std::max(until_us, world_.now_us()) + for_us;
+}
+
+int64_t SimNetwork::QueueAtUplink(NodeId node, size_t bytes) {
+  constexpr int64_t kFramingBytes = 14;  // of gRPC and HTTP/2
+  if (uplink_bytes_per_second_ == 0) return 0;
+  const int64_t wire_bytes = static_cast<int64_t>(bytes) + kFramingBytes;
+  StallUplink(node, wire_bytes * 1'000'000 / uplink_bytes_per_second_);
+  return uplink_busy_until_us_[node] - world_.now_us();
+}
+
 NodeNetwork* SimNetwork::End(NodeId node) const {
   const auto end = ends_.find(node);
   return end == ends_.end() ? nullptr : end->second;
@@ -30,7 +44,8 @@ NodeNetwork* SimNetwork::End(NodeId node) const {
 void SimNetwork::Carry(NodeId from, NodeId to, Callback<> task) {
   const LinkWeather& weather = WeatherOf(from, to);
   if (Chance(weather.lost)) return;
-  world_.After(DelayOf(from, to), [this, from, to, task = std::move(task)]() mutable {
+  const int64_t delay_us = QueueAtUplink(from, 0) + DelayOf(from, to);
+  world_.After(delay_us, [this, from, to, task = std::move(task)]() mutable {
     if (!IsCut(from, to)) task();
   });
 }

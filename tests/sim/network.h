@@ -69,6 +69,11 @@ class SimNetwork {
   void Heal(NodeId from, NodeId to);
   void HealAll();
   bool IsCut(NodeId from, NodeId to) const { return cut_.contains({from, to}); }
+  /// All that a node sends to its peers shares one uplink of this bandwidth from now on. What waits
+  /// for it stands in one queue that the node cannot see, as in sockets and routers.
+  void LimitUplinks(int64_t bytes_per_second) { uplink_bytes_per_second_ = bytes_per_second; }
+  /// The uplink carries nothing for so long, and its queue grows. REQUIRES: LimitUplinks.
+  void StallUplink(NodeId node, int64_t for_us);
   /// Every stream between the two breaks now.
   void Reset(NodeId a, NodeId b);
   /// Sees each Raft message before it is sent; true takes it off the wire. nullptr: there is none.
@@ -89,6 +94,8 @@ class SimNetwork {
     return interceptor_ && interceptor_(group, message);
   }
   int64_t DelayOf(NodeId from, NodeId to);
+  /// Puts a frame into the queue of the node's uplink. Returns after how long it has left.
+  int64_t QueueAtUplink(NodeId node, size_t bytes);
   bool Chance(uint32_t of_ten_thousand) {
     return of_ten_thousand > 0 && random_.Below(10'000) < of_ten_thousand;
   }
@@ -115,6 +122,8 @@ class SimNetwork {
   uint64_t last_change_ = 0;
   Interceptor interceptor_;
   LinkWeather weather_;
+  int64_t uplink_bytes_per_second_ = 0;  // 0: no limit
+  std::map<NodeId, int64_t> uplink_busy_until_us_;
   std::map<std::pair<NodeId, NodeId>, LinkWeather> own_weather_;
   std::map<NodeId, NodeNetwork*> ends_;
   std::map<std::string, NodeId> hosts_;  // by their addresses

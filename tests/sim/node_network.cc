@@ -178,8 +178,9 @@ void NodeNetwork::Transmit(NodeId peer, Connection& connection, std::string fram
   if (network_.Chance(weather.lost)) return;
   const bool late = network_.Chance(weather.late);
   const int copies = network_.Chance(weather.doubled) ? 2 : 1;
+  const int64_t leaves_us = connection.busy_until_us + network_.QueueAtUplink(self(), frame.size());
   for (int copy = 0; copy < copies; ++copy) {
-    int64_t at_us = connection.busy_until_us + network_.DelayOf(identity_.node, peer);
+    int64_t at_us = leaves_us + network_.DelayOf(identity_.node, peer);
     if (late || copy > 0) {
       const auto doubled = network_.random().Below(kLateDoublings);
       at_us += static_cast<int64_t>(network_.random().Below(kLateUs << doubled));

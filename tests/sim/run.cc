@@ -4,6 +4,7 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <numeric>
 #include <utility>
 
 #include "base/log.h"
@@ -23,6 +24,7 @@
 #include "tests/sim/mirror_workload.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/outage.h"
+#include "tests/sim/overload_run.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/recorder.h"
 #include "tests/sim/rot.h"
@@ -476,21 +478,17 @@ void SimRun::JudgeHistory() {
   group_watch_.End(ends, starts.ends);
   recorder_.Add(std::move(starts));
   const std::vector<history::Anomaly> anomalies = history::Check(recorder_.history());
-  if (!anomalies.empty()) {
-    Fail(anomalies.front().name,
-         anomalies.front().what + " (" + std::to_string(anomalies.size()) + " anomalies)");
-  }
+  if (anomalies.empty()) return;
+  Fail(anomalies.front().name,
+       anomalies.front().what + " (" + std::to_string(anomalies.size()) + " anomalies)");
 }
 
 }  // namespace
 
-uint64_t Outcome::fault_count() const {
-  uint64_t sum = 0;
-  for (const uint64_t count : faults) sum += count;
-  return sum;
-}
+uint64_t Outcome::fault_count() const { return std::reduce(faults.begin(), faults.end()); }
 
 Outcome RunSeed(const RunOptions& options, std::vector<history::Operation>* history) {
+  if (options.faults && IsOverloadSeed(options.seed)) return RunOverloadSeed(options.seed);
   SimRun run(options);
   Outcome outcome = run.Run();
   if (history != nullptr) *history = run.history();

@@ -8,6 +8,7 @@
 #include "tests/sim/choice.h"
 #include "tests/sim/durations.h"
 #include "tests/sim/outage_plan.h"
+#include "tests/sim/overload_run.h"
 
 namespace jangada::sim {
 namespace {
@@ -442,6 +443,7 @@ void ChooseOrigin(Random random, Swarm* swarm) {
 }  // namespace
 
 Swarm MakeSwarm(uint64_t seed, bool faults) {
+  if (faults && IsOverloadSeed(seed)) return MakeOverloadSwarm(seed);
   Random random(seed * 0x9e3779b97f4a7c15 + 0x737761726d);
   Swarm swarm;
   swarm.seed = seed;

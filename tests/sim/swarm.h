@@ -87,6 +87,7 @@ inline constexpr const char* kChainWorlds = "chain";
 inline constexpr const char* kConsumerProtocolWorlds = "consumer-protocol";
 inline constexpr const char* kOutageWorlds = "outage";
 inline constexpr const char* kRackWorlds = "racks";
+inline constexpr const char* kOverloadWorlds = "overload";
 
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
 inline constexpr std::array<const char*, kFaultKinds> kFaultNames = {
@@ -232,6 +233,7 @@ struct Swarm {
   storage::CleanerOptions cleaner;
   std::vector<TopicPlan> topics;
   LinkWeather weather;
+  int64_t uplink_bytes_per_second = 0;  // of each node in a world of overload_run.h; 0: no limit
   DiskPace disk;
   std::vector<int64_t> drift_ppm;  // of each node's clock
   int64_t safety_us = 0;

@@ -52,6 +52,7 @@ bool Swarm::HasTheme(const std::string& name) const {
   if (name == kMirrorWorlds) return mirrors;
   if (name == kOutageWorlds) return outage.is_on;
   if (name == kRackWorlds) return outage.racks > 0;
+  if (name == kOverloadWorlds) return uplink_bytes_per_second > 0;
   if (name == kChainWorlds) return !bucket.chain.empty();
   if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
   return name == kThemeNames[static_cast<size_t>(theme)];
@@ -85,6 +86,9 @@ std::string Swarm::Describe() const {
          std::to_string(weather.lost) + ", doubled " + std::to_string(weather.doubled) + ", late " +
          std::to_string(weather.late) + ", broken " + std::to_string(weather.broken) +
          " of 10,000; sync up to " + std::to_string(disk.max_sync_us) + " us\n";
+  if (uplink_bytes_per_second > 0) {
+    out += "  each node sends up to " + std::to_string(uplink_bytes_per_second) + " B/s\n";
+  }
   out += "  clients: " + std::to_string(producers) + " idempotent, " +
          std::to_string(plain_producers) + " plain, " + std::to_string(consumers) + " consumers, " +
          std::to_string(metadata_clients) + " of metadata; window " + std::to_string(window) + "\n";
