@@ -26,6 +26,18 @@ int64_t GraceUs(size_t groups) {
                              kLongestUs);
 }
 
+/// On a link whose queue overflows, TCP stands still for one to three round trips after each lost
+/// packet. Taken for silence, that deposes all leaders again and again. So a batch counts for
+/// longer on a lane whose last acknowledgement was late, and on no other.
+int64_t StallAllowanceUs(const auto& lane, int64_t interval_us) {
+  constexpr int64_t kTimesTheDelay = 4;
+  constexpr int64_t kLongestUs = 3'000'000;
+  if (lane.window.delivered_us() == 0) return 0;
+  const int64_t late_us =
+      lane.answered_at_us - lane.window.delivered_us() - (kLateIntervals * interval_us);
+  return std::clamp<int64_t>(kTimesTheDelay * late_us, 0, kLongestUs);
+}
+
 /// The bound keeps the least common multiple of two nodes' shards within 32 bits.
 bool HasValidLane(const HeartbeatBatch& heartbeats) {
   return heartbeats.lane < heartbeats.lanes && heartbeats.sender_shards > 0 &&
@@ -149,9 +161,10 @@ void BatchedHeartbeats::Round() {
   for (auto& [node, peer] : peers_) {
     for (auto& [number, lane] : peer.lanes) {
       NoteSilence(node, &lane);
-      const bool has_lines = !lane.led.empty() || !lane.followed.empty();
-      if (has_lines) Tell(node, number, &lane);
-      AdvanceWindow(node, &lane, has_lines);
+      // While no group has a leader, empty batches measure the backlog for the elections.
+      const bool is_used = !lane.led.empty() || !lane.followed.empty() || !lane.window.IsIdle();
+      if (is_used) Tell(node, number, &lane);
+      AdvanceWindow(node, &lane, is_used);
     }
   }
 }
@@ -202,18 +215,17 @@ bool BatchedHeartbeats::TakeWholeDue(Lane* lane) {
 }
 
 void BatchedHeartbeats::AdvanceWindow(NodeId node, Lane* lane, bool has_told) {
-  if (!has_told && lane->window.IsIdle()) {
+  if (!has_told) {
     lane->window = {};  // the peer has fallen quiet too, and acknowledges the last rounds no more
     return;
   }
   const SendWindow::Limits limits{
       .probe = std::max(kLeastProbeOfLane, kProbeOfPeer / PeerOf(node).lane_count),
       .patience_us = (kOverdueIntervals * options_.interval_us) + GraceUs(members_.size())};
-  lane->window.EndRound(has_told ? lane->round : lane->round + 1, clock_.NowUs(), limits,
-                        [this, node](GroupId group) -> size_t {
-                          HeartbeatMember* member = Find(group);
-                          return member == nullptr ? 0 : member->OnTurnToSend(node);
-                        });
+  lane->window.EndRound(lane->round, clock_.NowUs(), limits, [this, node](GroupId group) -> size_t {
+    HeartbeatMember* member = Find(group);
+    return member == nullptr ? 0 : member->OnTurnToSend(node);
+  });
 }
 
 bool BatchedHeartbeats::Admit(GroupId group, NodeId peer, size_t cost) {
@@ -286,8 +298,11 @@ void BatchedHeartbeats::NoteAnswer(Lane* lane, uint64_t heard_round) {
 
 /// A replica rests only on a sign that is fresh, so each end of freshness is told once.
 void BatchedHeartbeats::NoteSilence(NodeId node, Lane* lane) {
-  const bool heard = std::exchange(lane->heard_fresh, Sign(lane->heard_at_us).fresh);
-  const bool answered = std::exchange(lane->answer_fresh, Sign(lane->answered_at_us).fresh);
+  const int64_t allowance_us = StallAllowanceUs(*lane, options_.interval_us);
+  const bool heard = std::exchange(lane->heard_fresh, Sign(lane->heard_at_us + allowance_us).fresh);
+  const bool answered =
+      std::exchange(lane->answer_fresh, Sign(lane->answered_at_us + allowance_us).fresh);
+  if (allowance_us > 0 && heard) ++heard_;  // its signs move on with the clock
   if ((heard && !lane->heard_fresh) || (answered && !lane->answer_fresh)) {
     Wake(GroupsWith(node, lane));
   }
@@ -335,7 +350,7 @@ std::optional<HeartbeatSign> BatchedHeartbeats::FromLeader(GroupId group, NodeId
   if (lane == nullptr) return std::nullopt;
   const auto line = lane->its_led.find(group);
   if (line == lane->its_led.end() || line->second != term) return std::nullopt;
-  return Sign(lane->heard_at_us);
+  return Sign(lane->heard_at_us + StallAllowanceUs(*lane, options_.interval_us));
 }
 
 std::optional<HeartbeatSign> BatchedHeartbeats::FromFollower(GroupId group, NodeId node,
@@ -351,17 +366,16 @@ std::optional<HeartbeatSign> BatchedHeartbeats::FromFollower(GroupId group, Node
   if (line == lane.its_followed.end() || line->second != Standing{term, commit}) {
     return std::nullopt;
   }
-  return Sign(lane.answered_at_us);
+  return Sign(lane.answered_at_us + StallAllowanceUs(lane, options_.interval_us));
 }
 
 std::optional<LateAcknowledgement> BatchedHeartbeats::Backlog(GroupId group, NodeId peer) const {
   const Lane* lane = FindLane(peer, group);
   if (lane == nullptr) return std::nullopt;
-  const int64_t delivered_us = lane->window.delivered_us();
-  const bool is_late = lane->answered_at_us - delivered_us > kLateIntervals * options_.interval_us;
-  if (delivered_us == 0 || !is_late) return std::nullopt;
-  return LateAcknowledgement{.at_us = Sign(lane->answered_at_us).at_us,
-                             .delivered_us = delivered_us};
+  const int64_t allowance_us = StallAllowanceUs(*lane, options_.interval_us);
+  if (allowance_us == 0) return std::nullopt;
+  return LateAcknowledgement{.at_us = Sign(lane->answered_at_us + allowance_us).at_us,
+                             .delivered_us = lane->window.delivered_us()};
 }
 
 }  // namespace jangada::server

@@ -169,10 +169,20 @@ bool Replica::IsReadyLeader() const {
 
 int64_t Replica::RecentPauseUs() const {
   const BatchedHeartbeats* batched = core_.context().batched_heartbeats;
-  if (batched == nullptr) return 0;
+  if (batched == nullptr || !core_.has_raft()) return 0;
   // Answers from before the pause arrive after it, and keep the leader for one more timeout.
   const auto ticks = static_cast<int64_t>(2 * core_.options().raft.election_ticks);
-  return batched->clock().MissedWithinUs(ticks * core_.options().tick_us);
+  const int64_t span_us = ticks * core_.options().tick_us;
+  // A leader that waits for answers on a congested link learns as late of a successor.
+  int64_t backlog_us = 0;
+  const int64_t now_us = batched->clock().NowUs();
+  core_->VisitPeers([&](const raft::PeerStatus& peer) {
+    const std::optional<LateAcknowledgement> late = batched->Backlog(core_.group(), peer.node);
+    if (late && now_us - late->at_us < span_us) {
+      backlog_us = std::max(backlog_us, now_us - late->delivered_us);
+    }
+  });
+  return batched->clock().MissedWithinUs(span_us) + backlog_us;
 }
 
 Status Replica::CheckReadyLeader() const {

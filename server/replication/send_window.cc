@@ -6,8 +6,9 @@
 namespace jangada::server {
 namespace {
 
-/// The smallest window holds the probes of so many rounds.
-constexpr size_t kSmallestWindowProbes = 4;
+/// The smallest window holds the probes of so many rounds. Elections must go on at a useful pace
+/// while other traffic keeps the link's queue full.
+constexpr size_t kSmallestWindowProbes = 12;
 /// Probes begin after so many rounds without an acknowledgement.
 constexpr int kRoundsBeforeProbes = 3;
 /// In each round the window grows by this share of itself: quickly while groups wait, and else

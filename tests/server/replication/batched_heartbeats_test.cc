@@ -57,13 +57,15 @@ class BatchedHeartbeatsTest : public ::testing::Test {
     void SendHeartbeatBatch(NodeId, HeartbeatBatch heartbeats) override {
       sent.push_back(heartbeats);
       if (other == nullptr || (lose && lose(heartbeats))) return;
-      other->executor.Post(
-          [this, heartbeats] { other->batched_heartbeats.OnHeartbeatBatch(self, heartbeats); });
+      other->executor.After(delay_us, [this, heartbeats] {
+        other->batched_heartbeats.OnHeartbeatBatch(self, heartbeats);
+      });
     }
 
     const NodeId self;
     VirtualExecutor executor;
     End* other = nullptr;
+    int64_t delay_us = 0;
     std::function<bool(const HeartbeatBatch&)> lose;
     std::vector<HeartbeatBatch> sent;
     FakeMember member;  // above the pulses, which know it
@@ -200,6 +202,19 @@ TEST_F(BatchedHeartbeatsTest, ListsThatAreStillOnTheirWayAreRepeatedLessAndLessO
   leader->lose = nullptr;
   Run(20);
   EXPECT_TRUE(LeaderIsHeard());
+}
+
+TEST_F(BatchedHeartbeatsTest, OnlyALaneWithLateAcknowledgementsMayStall) {
+  leader->delay_us = follower->delay_us = 3 * kInterval;
+  Run(30);
+  ASSERT_TRUE(leader->batched_heartbeats.Backlog(kIdleGroup, kFollower));
+  leader->lose = follower->lose = [](const HeartbeatBatch&) { return true; };
+  Run(10);
+  EXPECT_TRUE(LeaderIsHeard());
+  EXPECT_TRUE(FollowerIsHeard());
+  Run(10);
+  EXPECT_FALSE(LeaderIsHeard());
+  EXPECT_FALSE(FollowerIsHeard());
 }
 
 TEST_F(BatchedHeartbeatsTest, LeaderIsNotVouchedForBeforeThePeerKnowsThatItLeads) {

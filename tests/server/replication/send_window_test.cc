@@ -59,8 +59,8 @@ TEST_F(SendWindowTest, ASilentPeerGetsOnlyProbesAndEachGroupHasItsTurn) {
 TEST_F(SendWindowTest, TheWindowOpensGraduallyWhenThePeerAnswersAgain) {
   Play(300, /*acknowledged=*/false);
   Play(2, /*acknowledged=*/true);
-  EXPECT_LT(PlayRound(true), kGroups / 10);
-  EXPECT_LT(window_.delivered_us(), now_us_ - (50 * kRoundUs)) << "groups have waited for so long";
+  EXPECT_LT(PlayRound(true), kGroups / 4);
+  EXPECT_LT(window_.delivered_us(), now_us_ - (30 * kRoundUs)) << "groups have waited for so long";
   Play(30, /*acknowledged=*/true);
   EXPECT_GE(PlayRound(true), kGroups);
   EXPECT_GE(window_.delivered_us(), now_us_ - (2 * kRoundUs));
