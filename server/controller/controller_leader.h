@@ -49,6 +49,7 @@ class ControllerLeader {
     bool membership_change_under_way = false;
     bool upgrade_under_way = false;
     std::list<Assignment> assignments_under_way;  // proposed and not applied
+    raft::Position overdue;  // the end of the log when a proposal last timed out
   };
 
   // topic_requests.cc
@@ -91,6 +92,7 @@ class ControllerLeader {
 
   using Answered = Callback<request::Answer>;
   void Handle(const request::Request& request, bool confirmed, Answered done);
+  Status CheckLogKeepsUp() const;
   void Propose(record::Body body, Callback<Result<int64_t>> done);
   /// The cluster is new, or its data is from an older release. The level is raised before anything
   /// else and without waiting for any node, since nodes refuse peers that do not know it.

@@ -7,6 +7,14 @@
 namespace jangada::server {
 namespace {
 
+/// On a lane without a backlog, a round is acknowledged within two intervals and a round trip.
+constexpr int64_t kLateIntervals = 3;
+constexpr int64_t kOverdueIntervals = 5;
+/// SendWindow::Limits::probe of all lanes to one peer together, and the least of one lane.
+constexpr size_t kProbeOfPeer = 32;
+constexpr size_t kLeastProbeOfLane = 8;
+constexpr uint64_t kLongestWholePauseRounds = 16;
+
 /// One turn of a shard with thousands of groups can outlast a few intervals. Taken for silence,
 /// that wakes all groups of its peers, whose turns then take as long. So there a batch counts for
 /// longer.
@@ -16,6 +24,18 @@ int64_t GraceUs(size_t groups) {
   constexpr int64_t kLongestUs = 1'200'000;
   return std::clamp<int64_t>((static_cast<int64_t>(groups) - kGroupsWithoutGrace) * kPerGroupUs, 0,
                              kLongestUs);
+}
+
+/// On a link whose queue overflows, TCP stands still for one to three round trips after each lost
+/// packet. Taken for silence, that deposes all leaders again and again. So a batch counts for
+/// longer on a lane whose last acknowledgement was late, and on no other.
+int64_t StallAllowanceUs(const auto& lane, int64_t interval_us) {
+  constexpr int64_t kTimesTheDelay = 4;
+  constexpr int64_t kLongestUs = 3'000'000;
+  if (lane.window.delivered_us() == 0) return 0;
+  const int64_t late_us =
+      lane.answered_at_us - lane.window.delivered_us() - (kLateIntervals * interval_us);
+  return std::clamp<int64_t>(kTimesTheDelay * late_us, 0, kLongestUs);
 }
 
 /// The bound keeps the least common multiple of two nodes' shards within 32 bits.
@@ -141,20 +161,22 @@ void BatchedHeartbeats::Round() {
   for (auto& [node, peer] : peers_) {
     for (auto& [number, lane] : peer.lanes) {
       NoteSilence(node, &lane);
-      Tell(node, number, &lane);
+      // While no group has a leader, empty batches measure the backlog for the elections.
+      const bool is_used = !lane.led.empty() || !lane.followed.empty() || !lane.window.IsIdle();
+      if (is_used) Tell(node, number, &lane);
+      AdvanceWindow(node, &lane, is_used);
     }
   }
 }
 
 void BatchedHeartbeats::Tell(NodeId node, uint32_t number, Lane* lane) {
-  if (lane->led.empty() && lane->followed.empty()) return;
   // Rounds begin at the clock, so that those of a process that was started anew are others.
   if (lane->round == 0) lane->round = static_cast<uint64_t>(executor_.NowUs());
   HeartbeatBatch heartbeats{.lane = number,
                             .lanes = PeerOf(node).lane_count,
                             .sender_shards = options_.shards,
                             .round = ++lane->round,
-                            .whole = std::exchange(lane->whole_due, false),
+                            .whole = TakeWholeDue(lane),
                             .heard_round = lane->its_round,
                             .led = {},
                             .followed = {}};
@@ -180,6 +202,34 @@ void BatchedHeartbeats::Tell(NodeId node, uint32_t number, Lane* lane) {
     if (lane->followed.at(group).term == 0) lane->followed.erase(group);
   }
   transport_.SendHeartbeatBatch(node, std::move(heartbeats));
+}
+
+/// A peer asks for the whole lists in each of its rounds until they arrive. On a congested link an
+/// answer to each request would add more to the backlog than the link carries.
+bool BatchedHeartbeats::TakeWholeDue(Lane* lane) {
+  if (!std::exchange(lane->whole_due, false)) return false;
+  if (lane->round < lane->whole_round + lane->whole_pause) return false;
+  lane->whole_round = lane->round;
+  lane->whole_pause = std::clamp<uint64_t>(2 * lane->whole_pause, 1, kLongestWholePauseRounds);
+  return true;
+}
+
+void BatchedHeartbeats::AdvanceWindow(NodeId node, Lane* lane, bool has_told) {
+  if (!has_told) {
+    lane->window = {};  // the peer has fallen quiet too, and acknowledges the last rounds no more
+    return;
+  }
+  const SendWindow::Limits limits{
+      .probe = std::max(kLeastProbeOfLane, kProbeOfPeer / PeerOf(node).lane_count),
+      .patience_us = (kOverdueIntervals * options_.interval_us) + GraceUs(members_.size())};
+  lane->window.EndRound(lane->round, clock_.NowUs(), limits, [this, node](GroupId group) -> size_t {
+    HeartbeatMember* member = Find(group);
+    return member == nullptr ? 0 : member->OnTurnToSend(node);
+  });
+}
+
+bool BatchedHeartbeats::Admit(GroupId group, NodeId peer, size_t cost) {
+  return LaneOf(peer, group).window.Admit(group, cost, clock_.NowUs());
 }
 
 // ---- in ----
@@ -241,13 +291,18 @@ void BatchedHeartbeats::NoteAnswer(Lane* lane, uint64_t heard_round) {
   } else if (heard_round > lane->hears && heard_round <= lane->round) {
     lane->hears = heard_round;
     lane->answered_at_us = clock_.NowUs();
+    lane->whole_pause = 0;
+    lane->window.OnAcknowledged(heard_round);
   }
 }
 
 /// A replica rests only on a sign that is fresh, so each end of freshness is told once.
 void BatchedHeartbeats::NoteSilence(NodeId node, Lane* lane) {
-  const bool heard = std::exchange(lane->heard_fresh, Sign(lane->heard_at_us).fresh);
-  const bool answered = std::exchange(lane->answer_fresh, Sign(lane->answered_at_us).fresh);
+  const int64_t allowance_us = StallAllowanceUs(*lane, options_.interval_us);
+  const bool heard = std::exchange(lane->heard_fresh, Sign(lane->heard_at_us + allowance_us).fresh);
+  const bool answered =
+      std::exchange(lane->answer_fresh, Sign(lane->answered_at_us + allowance_us).fresh);
+  if (allowance_us > 0 && heard) ++heard_;  // its signs move on with the clock
   if ((heard && !lane->heard_fresh) || (answered && !lane->answer_fresh)) {
     Wake(GroupsWith(node, lane));
   }
@@ -295,7 +350,7 @@ std::optional<HeartbeatSign> BatchedHeartbeats::FromLeader(GroupId group, NodeId
   if (lane == nullptr) return std::nullopt;
   const auto line = lane->its_led.find(group);
   if (line == lane->its_led.end() || line->second != term) return std::nullopt;
-  return Sign(lane->heard_at_us);
+  return Sign(lane->heard_at_us + StallAllowanceUs(*lane, options_.interval_us));
 }
 
 std::optional<HeartbeatSign> BatchedHeartbeats::FromFollower(GroupId group, NodeId node,
@@ -311,7 +366,16 @@ std::optional<HeartbeatSign> BatchedHeartbeats::FromFollower(GroupId group, Node
   if (line == lane.its_followed.end() || line->second != Standing{term, commit}) {
     return std::nullopt;
   }
-  return Sign(lane.answered_at_us);
+  return Sign(lane.answered_at_us + StallAllowanceUs(lane, options_.interval_us));
+}
+
+std::optional<LateAcknowledgement> BatchedHeartbeats::Backlog(GroupId group, NodeId peer) const {
+  const Lane* lane = FindLane(peer, group);
+  if (lane == nullptr) return std::nullopt;
+  const int64_t allowance_us = StallAllowanceUs(*lane, options_.interval_us);
+  if (allowance_us == 0) return std::nullopt;
+  return LateAcknowledgement{.at_us = Sign(lane->answered_at_us + allowance_us).at_us,
+                             .delivered_us = lane->window.delivered_us()};
 }
 
 }  // namespace jangada::server

@@ -28,6 +28,7 @@ struct FakeMember final : server::HeartbeatMember {
   HeartbeatState CurrentHeartbeatState() const override { return heartbeat_state; }
   void HearHeartbeats() const override {}
   void OnHeartbeatChange() override { ++changes; }
+  size_t OnTurnToSend(NodeId) override { return 0; }
 
   HeartbeatState heartbeat_state;
   int changes = 0;
@@ -56,13 +57,15 @@ class BatchedHeartbeatsTest : public ::testing::Test {
     void SendHeartbeatBatch(NodeId, HeartbeatBatch heartbeats) override {
       sent.push_back(heartbeats);
       if (other == nullptr || (lose && lose(heartbeats))) return;
-      other->executor.Post(
-          [this, heartbeats] { other->batched_heartbeats.OnHeartbeatBatch(self, heartbeats); });
+      other->executor.After(delay_us, [this, heartbeats] {
+        other->batched_heartbeats.OnHeartbeatBatch(self, heartbeats);
+      });
     }
 
     const NodeId self;
     VirtualExecutor executor;
     End* other = nullptr;
+    int64_t delay_us = 0;
     std::function<bool(const HeartbeatBatch&)> lose;
     std::vector<HeartbeatBatch> sent;
     FakeMember member;  // above the pulses, which know it
@@ -190,6 +193,28 @@ TEST_F(BatchedHeartbeatsTest, LostHeartbeatBatchIsNoticedAndTheListsAreToldAnew)
       << "a pulse is missing: what was said before it means nothing";
   Run(2);
   EXPECT_TRUE(LeaderIsHeard(kTerm + 1));
+}
+
+TEST_F(BatchedHeartbeatsTest, ListsThatAreStillOnTheirWayAreRepeatedLessAndLessOften) {
+  leader->lose = [](const HeartbeatBatch&) { return true; };
+  Run(64);
+  EXPECT_LE(std::ranges::count_if(leader->sent, &HeartbeatBatch::whole), 8);
+  leader->lose = nullptr;
+  Run(20);
+  EXPECT_TRUE(LeaderIsHeard());
+}
+
+TEST_F(BatchedHeartbeatsTest, OnlyALaneWithLateAcknowledgementsMayStall) {
+  leader->delay_us = follower->delay_us = 3 * kInterval;
+  Run(30);
+  ASSERT_TRUE(leader->batched_heartbeats.Backlog(kIdleGroup, kFollower));
+  leader->lose = follower->lose = [](const HeartbeatBatch&) { return true; };
+  Run(10);
+  EXPECT_TRUE(LeaderIsHeard());
+  EXPECT_TRUE(FollowerIsHeard());
+  Run(10);
+  EXPECT_FALSE(LeaderIsHeard());
+  EXPECT_FALSE(FollowerIsHeard());
 }
 
 TEST_F(BatchedHeartbeatsTest, LeaderIsNotVouchedForBeforeThePeerKnowsThatItLeads) {
