@@ -21,10 +21,9 @@
 
 namespace jangada::server {
 
-/// What may be used between nodes and on their disks in a cluster of a level.
+/// What may be used between nodes in a cluster of a level.
 struct FeatureLevel {
   uint32_t peer_protocol = 1;  // PeerIdentity::protocol_version
-  uint32_t store_format = 1;   // of the log store
 };
 
 /// Logs and checkpoints begin at this level, and a log is always replayed at the levels that it
@@ -36,8 +35,8 @@ inline constexpr uint32_t kFloorFeatureLevel = 17;
 
 /// [0] is the floor. A new level is a new line.
 inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
-    {.peer_protocol = 1, .store_format = 5},  // 17
-    {.peer_protocol = 1, .store_format = 5},  // 18: topics grow to three replicas
+    {.peer_protocol = 1},  // 17
+    {.peer_protocol = 1},  // 18: topics grow to three replicas
 });
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFloorFeatureLevel + kFeatureLevels.size() - 1;
