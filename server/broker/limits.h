@@ -77,8 +77,8 @@ inline constexpr int64_t kKafkaStalledUs = 5'000'000;
 inline constexpr size_t kMaxKafkaFetchBytes = 64 << 20;
 inline constexpr size_t kMaxKafkaFetchBytesInFlight = 256 << 20;
 static_assert(kMaxKafkaFetchBytesInFlight >= 2 * kMaxKafkaFetchBytes, "a few must fit");
-/// A peer that takes nothing of a reply for so long is disconnected, and so is one that sends a
-/// request, or takes replies, more slowly than this and a byte rate allow.
+/// A peer that sends a request more slowly than this and a byte rate allow is disconnected. So is
+/// one that takes replies as slowly, or nothing of them for so long, once others need its room.
 inline constexpr int64_t kKafkaSlowPeerUs = 30'000'000;
 inline constexpr int64_t kKafkaSlowestBytesPerSecond = 32 << 10;
 /// Where there is no room for requests, half ones must come at this rate, but for kKafkaStalledUs.
