@@ -44,6 +44,13 @@ bool Raft::AwaitsElectionResultFrom(NodeId node) const {
 }
 
 bool Raft::Resend(NodeId node) {
+  const auto is_request = [node](const Message& message) {
+    const auto* vote = std::get_if<VoteRequest>(&message.body);
+    return message.to == node &&
+           (std::holds_alternative<Heartbeat>(message.body) || (vote != nullptr && vote->pre_vote));
+  };
+  // The last Tick may have made one. A second would have to wait for the shell's room again.
+  if (std::ranges::any_of(next_.messages, is_request)) return true;
   const size_t before = next_.messages.size();
   if (PeerState* peer = PeerOf(node)) {
     if (NeedsHeartbeat(*peer)) SendHeartbeat(node, *peer, leading()->reads.newest());

@@ -86,6 +86,7 @@ TEST(RaftCongestion, OnlyARequestThatIsStillNeededIsRepeated) {
   solo.Forget();
   EXPECT_FALSE(solo.raft.Resend(NodeId(2)));
   EXPECT_TRUE(solo.raft.Resend(NodeId(3)));
+  EXPECT_TRUE(solo.raft.Resend(NodeId(3)));
   solo.Take();
   ASSERT_EQ(solo.sent.size(), 1U);
   EXPECT_EQ(solo.sent.front().term, 1U);
