@@ -225,5 +225,20 @@ TEST_F(ControllerTest, ANodeCanRegisterOnlyItself) {
   EXPECT_EQ(node(1).metadata->FindNode(NodeId(3))->grpc, MakeNode(3).grpc);
 }
 
+TEST_F(ControllerTest, RetriesAreNotAppendedWhileAProposalThatTimedOutIsUncommitted) {
+  BootThree();
+  const raft::Index before = log_.last;
+  log_.commit_stops_at = before;
+  log_.lose_fates = true;
+  std::optional<Result<ProducerIdentity>> answer;
+  node(2).controller->InitProducer([&](auto result) { answer = result; });
+  RunForSeconds(2);
+  EXPECT_EQ(log_.last, before + 1);
+  log_.commit_stops_at.reset();
+  log_.lose_fates = false;
+  RunForSeconds(1);
+  EXPECT_TRUE(answer.has_value() && answer->ok());
+}
+
 }  // namespace
 }  // namespace jangada::server

@@ -302,21 +302,6 @@ TEST_F(ControllerTest, ARefusalBehindAnAttemptOfUnknownFateIsOfUnknownFate) {
   EXPECT_NE(answer->error().message.find("are up"), std::string::npos) << answer->error();
 }
 
-TEST_F(ControllerTest, RetriesAreNotAppendedWhileAProposalThatTimedOutIsUncommitted) {
-  BootThree();
-  const raft::Index before = log_.last;
-  log_.commit_stops_at = before;
-  log_.lose_fates = true;
-  std::optional<Result<ProducerIdentity>> answer;
-  node(2).controller->InitProducer([&](auto result) { answer = result; });
-  RunForSeconds(2);
-  EXPECT_EQ(log_.last, before + 1);
-  log_.commit_stops_at.reset();
-  log_.lose_fates = false;
-  RunForSeconds(1);
-  EXPECT_TRUE(answer.has_value() && answer->ok());
-}
-
 TEST_F(ControllerTest, ACreationThatWasMadeAndDeletedSinceIsNeitherRefusedNorMadeAgain) {
   BootThree();
   for (const bool made_anew : {false, true}) {
