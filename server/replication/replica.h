@@ -184,8 +184,9 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// False while it is stopped or starts again. status() then tells of a core that it has left.
   bool IsRunning() const { return core_.running(); }
   bool IsReadyLeader() const;
-  /// Check-quorum does not count time in which the shard could not run, so a leader may have been
-  /// replaced for this much longer than an election takes, and not know it yet.
+  /// Check-quorum does not count time in which the shard could not run, or answers were queued on a
+  /// congested link. So a leader may have been replaced for this much longer than an election
+  /// takes, and not know it yet.
   int64_t RecentPauseUs() const;
   /// kNotLeader or kUnavailable with a sentence, or OK for the ready leader.
   Status CheckReadyLeader() const;

@@ -97,8 +97,8 @@ class Transport {
 
   virtual void SendStatus(NodeId to, const NodeStatus& status) = 0;
 
-  /// Takes the control connection. A transport that carries none costs its groups heartbeats, no
-  /// more.
+  /// Takes the control connection. Over a transport that carries none, groups send their own
+  /// heartbeats, and only a few of them in each interval (send_window.h).
   virtual void SendHeartbeatBatch(NodeId to, HeartbeatBatch heartbeats) {}
 
   /// `done` on an unspecified thread.
