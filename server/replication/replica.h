@@ -186,8 +186,9 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   bool IsReadyLeader() const;
   /// Whether the leader of the term before has asked it to take over. REQUIRES: IsReadyLeader().
   bool LeadsByHandover() const { return ready_term_ == handed_over_term_; }
-  /// Check-quorum does not count time in which the shard could not run, so a leader may have been
-  /// replaced for this much longer than an election takes, and not know it yet.
+  /// Check-quorum does not count time in which the shard could not run, or answers were queued on a
+  /// congested link. So a leader may have been replaced for this much longer than an election
+  /// takes, and not know it yet.
   int64_t RecentPauseUs() const;
   /// kNotLeader or kUnavailable with a sentence, or OK for the ready leader.
   Status CheckReadyLeader() const;
