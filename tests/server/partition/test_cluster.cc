@@ -127,7 +127,7 @@ void TestCluster::Start(int node, const std::vector<int>& first_voters) {
       OptionsOf(node),
       ReplicaContext{*slot.executor, *slot.store, *slot.cache, *slot.transport, *slot.backlog,
                      options_.batched_heartbeats ? slot.batched_heartbeats.get() : nullptr,
-                     options_.cluster_clock ? slot.date.get() : nullptr, nullptr, nullptr,
+                     options_.cluster_clock ? slot.date.get() : nullptr, nullptr,
                      slot.cleaner.get()},
       *slot.observer);
   slot.partition->Start(state, bootstrap).value();
