@@ -195,6 +195,19 @@ class Format1DataTest(ReleasedDataTest):
         self.check_topics()
         self.check_groups()
 
+    @unittest.skipUnless(RELEASED, SKIP_REASON)
+    def test_an_upgraded_node_promises_no_trash_that_the_controller_lacks(self) -> None:
+        self.cluster.settings = [*self.cluster.settings, NEVER]
+        self.cluster.start(1, 2, programs=RELEASED)
+        self.cluster.start(3)
+        self.do("wait", "--caught-up", "--timeout", PATIENCE)
+        deleted = Cli(self.cluster.members[3].address("grpc")).run("topic", "delete", "logs")
+        if deleted.code == 0:  # node 3 has led the controller, and raised the level
+            self.do("topic", "undelete", "logs")
+        else:
+            self.assertIn("--yes", deleted.err)
+        self.assertEqual(self.digests(), self.expected_digests())
+
     def test_everything_is_there_before_and_after_it_is_finalized(self) -> None:
         self.start()
         expected = self.expected_digests()

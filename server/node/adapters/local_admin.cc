@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/cluster/feature_level.h"
 #include "server/controller/trash.h"
 
 namespace jangada::server {
@@ -38,8 +39,11 @@ Status LocalAdmin::CheckCurrent() const {
 Result<TrashContents> LocalAdmin::ListTrash() const {
   TRY(CheckCurrent());
   const ClusterMetadataPtr metadata = services_.broker().metadata();
-  return TrashContents{.topics = TrashByAge(*metadata),
-                       .retention_ms = services_.running_config()->trash.retention_ms};
+  // Below the floor, a leader of the last release may erase a deleted topic at once.
+  const bool is_promised = metadata->feature_level >= kFloorFeatureLevel;
+  return TrashContents{
+      .topics = TrashByAge(*metadata),
+      .retention_ms = is_promised ? services_.running_config()->trash.retention_ms : 0};
 }
 
 void LocalAdmin::UndeleteTopic(std::string name, std::optional<Uuid> id, std::string new_name,
