@@ -20,7 +20,7 @@ int64_t Middle(const ClocksAhead& clocks) {
 }  // namespace
 
 std::optional<int64_t> MostAhead(const ClocksAhead& clocks, size_t nodes) {
-  if (clocks.empty()) return std::nullopt;
+  if (clocks.empty() || nodes == 0) return std::nullopt;
   const int64_t middle = Middle(clocks);
   const auto agree =
       static_cast<size_t>(std::count_if(clocks.begin(), clocks.end(), [middle](const auto& clock) {
