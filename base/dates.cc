@@ -15,6 +15,8 @@ std::optional<ParsedDate> ParseDate(std::string_view text) {
   // Abseil also takes "infinite-future", and reads 26-11-22 as the year 26.
   if (text.find('-') != 4 || ParseInteger(text.substr(0, 4)).value_or(0) < 1970)
     return std::nullopt;
+  // A space in its format matches none too, so it would read 2026-11-114:30.
+  if (text.find(':') < text.find_first_of(" Tt")) return std::nullopt;
   absl::Time time;
   const auto has_format = [&](const std::string& rest) {
     return absl::ParseTime("%Y-%m-%d" + rest, ToAbseil(text), &time, nullptr);

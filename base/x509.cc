@@ -15,6 +15,7 @@
 
 #include "base/dates.h"
 #include "base/text.h"
+#include "base/text_file.h"
 
 namespace jangada::x509 {
 namespace {
@@ -76,6 +77,9 @@ Status CheckBlocks(std::string_view bytes, const std::string& source) {
     OPENSSL_clear_free(data, static_cast<size_t>(size));
   }
   if (ReachedEnd() && unread <= 0) return {};
+  if (bytes.find(kByteOrderMark, 1) != std::string_view::npos) {
+    return Invalid(source + " has a byte order mark where two files were joined; remove it");
+  }
   return Invalid(source +
                  " has a PEM block that is cut off, indented, or has missing or extra line ends; "
                  "copy it again");

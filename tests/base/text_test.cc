@@ -55,7 +55,8 @@ TEST(ParseDate, SaysWhetherAZoneWasGiven) {
   EXPECT_EQ(read("1970-01-02"), "86400000");
   EXPECT_EQ(read("1970-01-01 00:01"), "60000");
   EXPECT_EQ(read("1970-01-01T01:01+0100"), "60000 with a zone");
-  for (const char* bad : {"26-11-22", "20260-11-22", "1969-12-31", "infinite-future"}) {
+  for (const char* bad :
+       {"26-11-22", "20260-11-22", "1969-12-31", "infinite-future", "2026-11-114:30"}) {
     EXPECT_EQ(read(bad), "-1") << bad;
   }
 }

@@ -60,6 +60,7 @@ class FilesTest(TlsCase):
         authority = self.cluster.ca_file.read_text()
         (indented := self.cluster.folder / "second").write_text(authority + textwrap.indent(authority, "  "))
         (wide := self.cluster.folder / "wide").write_text(authority, "utf-16")
+        (joined := self.cluster.folder / "joined").write_text(f"{authority}\n\ufeff{authority}", "utf-8")
         subject = "/OU=jangada-nodes/CN=x"
         for key, path, sentence in (
                 ("dir", self.issue("old", subject, days=-1), "the certificate 'CN=x,OU=jangada-nodes' expired on"),
@@ -68,7 +69,7 @@ class FilesTest(TlsCase):
                 ("dir", self.certs / "admin", "is not a node's"), ("dir", self.certs, "No such file"),
                 ("ca_file", self.other_authority() / "ca.crt", "which is not trusted"),
                 ("ca_file", half, "is cut off"), ("ca_file", indented, "indented, or"), ("ca_file", wide, "UTF-16"),
-                ("certificate_file", der, "is not PEM text"),
+                ("ca_file", joined, "byte order mark"), ("certificate_file", der, "is not PEM text"),
                 ("key_file", locked, "needs a passphrase"), ("key_file", self.own / "tls.crt", "holds no private key")):
             self.cluster.start(settings=[f"tls.{key}={path}"], wait=False)
             self.assertEqual(self.cluster.members[1].wait(PATIENCE), 1)

@@ -18,7 +18,8 @@ constexpr size_t kMaxLineBytes = 128 << 20;
 
 /// `is_all`: the input holds no newline.
 Status CheckFirst(std::string_view line, bool is_all) {
-  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {  // the byte order mark
+  const bool has_utf16_mark = line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff");
+  if (has_utf16_mark && line.find('\0') != std::string_view::npos) {
     return Error{ErrorCode::kInvalidArgument,
                  "the input is UTF-16, which Windows calls Unicode; save it as UTF-8 or convert it "
                  "with `iconv -f UTF-16 -t UTF-8`, or give --raw to keep every byte"};
