@@ -110,8 +110,8 @@ status=0
 
 hint=""
 [[ "$scope" != default || "$preset" == tsan ]] || hint="\
-scripts/test.sh --all adds the lived-in cluster, more faults and procedures on real nodes, 120 simulated worlds, the store's
-older format, the fuzzers' seeds, the Python package, librdkafka, the console in a browser, the packages and the manual's
+scripts/test.sh --all adds the lived-in cluster, more faults and procedures on real nodes, 120 simulated worlds,
+the fuzzers' seeds, the Python package, librdkafka, the console in a browser, the packages and the manual's
 examples. It needs a network, and takes about five times as long. scripts/lint.sh runs the linters and the type checker."
 python3 "$ROOT/scripts/lib/test_report.py" --results "$results" --allowed-skips "$ROOT/tests/allowed-skips.txt" \
   --hint "$hint" || status=1

@@ -78,7 +78,7 @@ class FakeGroup final : public ControllerGroup {
     raft::RaftStatus status;
     status.leader = log_.leader;
     status.role = IsReadyLeader() ? raft::Role::kLeader : raft::Role::kFollower;
-    status.last.index = log_.last;
+    status.last.index = status.durable = log_.last;
     status.commit = log_.commit_stops_at.value_or(log_.last);
     status.membership.membership = log_.membership;
     for (const NodeId node : log_.membership.Members()) {
