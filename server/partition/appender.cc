@@ -220,6 +220,7 @@ AppendOutcome Appender::RefuseOtherEnd(const ValidBatch& batch, Leadership leade
 AppendOutcome Appender::Propose(const ValidBatch& batch) {
   const Result<int64_t> base_offset = proposer_.Propose(batch);
   if (!base_offset.ok()) return WaitOrRefuse(batch, base_offset.error());
+  if (batch.producer) admission_.OnProposed(*batch.producer);
   if (batch.transaction != nullptr) {
     participant_.OnProposed(batch.transaction->producer.producer_id, *base_offset,
                             *base_offset + batch.record_count);

@@ -22,6 +22,8 @@ class ProducerAdmission {
   Status CheckRoom(const ProducerBatch& batch, const BatchVerdict& verdict);
   /// For a BatchOfUnknownProducer. kUnavailable: it must come again.
   Status AdmitUnknown(const ProducerBatch& batch);
+  /// The producer is known from now on. If it is forgotten again, its tries begin anew.
+  void OnProposed(const ProducerBatch& batch) { unknown_.Forget(batch); }
 
   void OnLeaderReady();
   /// These two on every replica, since each may lead next.

@@ -194,10 +194,10 @@ class QuietProducerTest : public ::testing::Test {
     ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->Leader() == to; }));
     cluster_->RunFor(kSecond / 10);
   }
-  /// For how many seconds the producer's second batch is refused.
-  int64_t SecondsRefused(int64_t producer_id = kQuiet) {
+  /// For how many seconds the producer's batch is refused.
+  int64_t SecondsRefused(int64_t producer_id = kQuiet, int32_t sequence = 1) {
     for (int64_t tries = 0; tries < 600; ++tries) {
-      if (cluster_->Produce(OneFrom(producer_id, 1)).ok()) return tries / 10;
+      if (cluster_->Produce(OneFrom(producer_id, sequence)).ok()) return tries / 10;
       cluster_->RunFor(kSecond / 10);
     }
     return 60;
@@ -219,6 +219,13 @@ TEST_F(QuietProducerTest, GoesOnAtOnceAfterTheRestartOfTheOnlyReplica) {
   cluster_->Crash(1);
   cluster_->Start(1);
   EXPECT_EQ(SecondsRefused(), 0);
+}
+
+TEST_F(QuietProducerTest, GoesOnAtOnceWhenItIsForgottenASecondTime) {
+  StartCluster(1);
+  EXPECT_EQ(SecondsRefused(), 0);
+  for (int64_t id = 1'000; id < 1'200; ++id) cluster_->Produce(OneFrom(id)).value();
+  EXPECT_EQ(SecondsRefused(kQuiet, /*sequence=*/2), 0);
 }
 
 TEST_F(QuietProducerTest, WaitsAfterAFailoverAlsoIfTheFormerLeaderIsBack) {
