@@ -34,6 +34,9 @@ constexpr int kFramesInARow = 4;
 constexpr size_t kSmallReply = 4 << 10;
 /// One read brings no more. So much belongs to the memory of each connection, not to its address.
 constexpr size_t kReadAheadBytes = 128 << 10;
+/// While a connection holds so much, it starts no request that may have a long reply. Otherwise one
+/// client that does not read would fill the budget of its whole address.
+constexpr size_t kMaxBytesBeforeLongReply = 256 << 10;
 /// A muted connection looks so often whether the quotas have changed.
 constexpr int64_t kMutedCheckUs = 1'000'000;
 /// A request keeps the room for its reply so long after its handler has run. Then it waits for
@@ -41,6 +44,10 @@ constexpr int64_t kMutedCheckUs = 1'000'000;
 constexpr std::chrono::microseconds kLongestReservation{250'000};
 static_assert(kLongestReservation.count() > HandoverWait::kLongestUs,
               "a crowd's Metadata waits for a handover together, and is then answered at once");
+
+bool AsksForLongReply(const Bytes& frame) {
+  return frame.size() >= sizeof(int16_t) && MayHaveLongReply(LoadBig<int16_t>(frame.data()));
+}
 
 /// At once, not when it is written: many may come in one moment.
 void CountIn(const std::shared_ptr<MemoryBudget>& budget, Reply* reply) {
@@ -296,10 +303,15 @@ void Session::HandOn() {
   }
 }
 
+bool Session::MayStart(const Bytes& frame, Ordering ordering) const {
+  return pipeline_.MayStart(ordering) &&
+         (pipeline_.bytes() < kMaxBytesBeforeLongReply || !AsksForLongReply(frame));
+}
+
 bool Session::QueuedMayStart() const {
   const RequestPipeline::Queued* queued = pipeline_.queued();
   return queued != nullptr && !connection_->is_with_workers() && !reservation_.is_waiting() &&
-         pipeline_.MayStart(queued->ordering);
+         MayStart(queued->frame, queued->ordering);
 }
 
 std::optional<Bytes> Session::TakeFrame() {
@@ -313,7 +325,7 @@ std::optional<Bytes> Session::TakeFrame() {
   std::optional<Bytes> frame = cutter_.Next();
   if (!frame || RefusesBeforeLogin(frame->size())) return std::nullopt;
   const Ordering ordering = OrderingOf(frame->view());
-  if (pipeline_.MayStart(ordering) && ReserveReplyRoom(*frame)) return frame;
+  if (MayStart(*frame, ordering) && ReserveReplyRoom(*frame)) return frame;
   BudgetShare share = memory_.Take(frame->size());
   pipeline_.Queue({*std::move(frame), ordering, std::move(share)});
   return std::nullopt;
@@ -321,8 +333,7 @@ std::optional<Bytes> Session::TakeFrame() {
 
 bool Session::ReserveReplyRoom(const Bytes& frame) {
   if (connection_->must_log_in() || connection_->expects_raw_message()) return true;
-  if (frame.size() < sizeof(int16_t) || !MayHaveLongReply(LoadBig<int16_t>(frame.data())))
-    return true;
+  if (!AsksForLongReply(frame)) return true;
   return reservation_.TryReserve(
       [mailbox = group_.mailbox(), self = weak_from_this()](ReplyBudget::Share share) {
         mailbox->Post([self, share = std::move(share)]() mutable {
@@ -409,6 +420,8 @@ void Session::OnReply(uint64_t number, Reply reply) {
   // A fetch that was waiting must not get records that were written after its login was revoked.
   if (reply.records.bytes() > 0 && connection_->IsRevoked()) reply = Reply{.close = kLoginRevoked};
   const bool may_write = pipeline_.OnReply(number, std::move(reply));
+  const RequestPipeline::Queued* queued = pipeline_.queued();
+  if (queued != nullptr && !MayStart(queued->frame, queued->ordering)) reservation_.Cancel();
   if (QueuedMayStart()) reader_wake_.cancel();
   if (may_write) writer_wake_.cancel();
 }

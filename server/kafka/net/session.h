@@ -78,6 +78,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void OnStarted();
   /// A whole request was read, and is not handed on yet.
   bool HasFrame() const { return pipeline_.queued() != nullptr || cutter_.has_whole(); }
+  bool MayStart(const Bytes& frame, Ordering ordering) const;
   bool QueuedMayStart() const;
   /// Everything that was read is answered.
   bool IsThrough() const { return pipeline_.size() == 0 && !HasFrame(); }

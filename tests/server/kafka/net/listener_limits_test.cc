@@ -291,7 +291,7 @@ TEST_F(KafkaListener, WhoSendsTooManyRequestsIsNotReadAndOthersAreServedOn) {
   sender.join();
 }
 
-TEST_F(KafkaListener, RepliesThatNobodyTakesAreNoMoreThanOneConnectionMayHave) {
+TEST_F(KafkaListener, LongRepliesThatNobodyTakesLeaveRoomForTheSameAddress) {
   Start();
   ShowLargeTopics(20);
   const std::string all = EncodeRequest(MetadataRequest{}, 9);
@@ -301,15 +301,15 @@ TEST_F(KafkaListener, RepliesThatNobodyTakesAreNoMoreThanOneConnectionMayHave) {
   std::string stream;
   for (int i = 0; i < 500; ++i) stream += all;  // one read brings them all
   ASSERT_TRUE(client.Send(stream));
-  EXPECT_TRUE(testing::Eventually([&] { return Answered("Metadata") > 10; }));
+  EXPECT_TRUE(testing::Eventually([&] { return Answered("Metadata") > 1; }));
   uint64_t answered = 1;
   for (uint64_t before = 0; before != answered;) {
     before = answered;
     std::this_thread::sleep_for(milliseconds(300));
     answered = Answered("Metadata");
   }
-  EXPECT_LT(answered * reply_bytes, 2 * kMaxKafkaConnectionBytes);
-  Client other(port(), /*from=*/2);
+  ASSERT_LT(answered * reply_bytes, kMaxKafkaConnectionBytes / 4) << "most of it in the socket";
+  Client other(port());
   Greet(other);
 }
 
