@@ -25,6 +25,7 @@ using QueuePtr = std::shared_ptr<const QueueInfo>;
 template <class Then>
 void WithQueue(UnaryCall* call, const std::string& name, bool must_exist, Then then) {
   if (!call->Passes(CheckQueueName(name))) return;
+  if (!call->Passes(CheckLoaded(*call->broker().metadata()))) return;
   const auto look_up = [name, must_exist](const ClusterMetadata& metadata) -> Result<QueuePtr> {
     QueuePtr queue = FindQueue(metadata, name);
     if (queue != nullptr && (queue->exists || !must_exist)) return queue;

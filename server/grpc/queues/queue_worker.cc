@@ -8,6 +8,7 @@
 
 #include "base/cut_text.h"
 #include "base/invalid.h"
+#include "server/grpc/call/loaded_metadata.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/queue_errors.h"
 #include "server/grpc/queues/delivery_id.h"
@@ -107,6 +108,7 @@ Status QueueWorker::HandleRequest(const v1::ReceiveRequest& request) {
 
 Status QueueWorker::Subscribe(const v1::ReceiveRequest::Subscribe& subscribe) {
   TRY(CheckQueueName(subscribe.queue()));
+  TRY(CheckLoaded(*context_.shared.broker.metadata()));
   if (subscribe.topics().empty()) return Invalid("subscribe must name a topic.");
   if (subscribe.max_in_flight() < 0 || subscribe.max_in_flight() > kMaxInFlight) {
     return Invalid("max_in_flight must be from 0 to 10,000.");
