@@ -51,7 +51,7 @@ TEST(RaftCongestion, FollowerKeepsItsLeaderUntilThatHasHadTheTimeToSpeak) {
   EXPECT_EQ(solo.raft.leader(), NodeId(2));
   solo.Step(3, 2, VoteRequest{.pre_vote = true});
   solo.Take();
-  EXPECT_FALSE(solo.LastTo<VoteReply>(3).value().granted);
+  EXPECT_FALSE(solo.LastTo<VoteReply>(3).value_or(VoteReply{.granted = true}).granted);
   PassWithLag(solo, 2, kLongCongestion, 2 * kLongestTimeout);
   EXPECT_EQ(solo.raft.status().role, Role::kPreCandidate);
 }
@@ -90,7 +90,7 @@ TEST(RaftCongestion, OnlyARequestThatIsStillNeededIsRepeated) {
   solo.Take();
   ASSERT_EQ(solo.sent.size(), 1U);
   EXPECT_EQ(solo.sent.front().term, 1U);
-  EXPECT_TRUE(solo.LastTo<VoteRequest>(3).value().pre_vote);
+  EXPECT_TRUE(solo.LastTo<VoteRequest>(3).value_or(VoteRequest()).pre_vote);
 }
 
 TEST(RaftCongestion, ARepeatedHeartbeatAsksForTheReadThatWaits) {
@@ -102,7 +102,7 @@ TEST(RaftCongestion, ARepeatedHeartbeatAsksForTheReadThatWaits) {
   solo.Forget();
   EXPECT_TRUE(solo.raft.Resend(NodeId(2)));
   solo.Take();
-  EXPECT_EQ(solo.LastTo<Heartbeat>(2).value().read_id, *read);
+  EXPECT_EQ(solo.LastTo<Heartbeat>(2).value_or(Heartbeat()).read_id, *read);
 }
 
 }  // namespace

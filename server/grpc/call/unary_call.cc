@@ -70,8 +70,9 @@ bool UnaryCall::TakeRoomForList() {
   const size_t bytes = response_->ByteSizeLong();
   if (bytes <= kShortAnswerBytes) return true;
   std::optional room = shared_.request_bytes.TryTake(client(), bytes);
-  if (room) list_share_ = *std::move(room);
-  return room.has_value();
+  if (!room) return false;
+  list_share_ = *std::move(room);
+  return true;
 }
 
 void UnaryCall::End(const grpc::Status& status) {

@@ -10,6 +10,7 @@
 #include "server/kafka/net/tls_stream.h"
 #include "server/net/sockets.h"
 
+// NOLINTBEGIN(bugprone-unused-return-value): Asio also returns the error_code that it has set.
 namespace jangada::server::kafka {
 namespace {
 
@@ -186,3 +187,4 @@ asio::awaitable<error_code> ClientStream::WriteRecords(std::span<asio::const_buf
 }
 
 }  // namespace jangada::server::kafka
+// NOLINTEND(bugprone-unused-return-value)

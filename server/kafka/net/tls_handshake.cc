@@ -177,7 +177,7 @@ void TlsHandshake::OnEvicted() {
   is_evicted_ = true;
   wake_.cancel();
   error_code ignored;
-  socket_.cancel(ignored);
+  socket_.cancel(ignored);  // NOLINT(bugprone-unused-return-value): it is `ignored` again
 }
 
 TlsHandshake::Outcome TlsHandshake::Interrupted() {

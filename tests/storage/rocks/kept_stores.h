@@ -44,6 +44,7 @@ inline void UnpackKeptStore(const std::string& name, const std::filesystem::path
   const std::string command = "cd '" + path.parent_path().string() +
                               "' && '" CMAKE_PROGRAM "' -E tar xf '" KEPT_STORES "/" + archive +
                               "' " + name;
+  // NOLINTNEXTLINE(bugprone-command-processor): the tests choose all of its words.
   CHECK_MSG(std::system(command.c_str()) == 0, command);
   std::filesystem::rename(path.parent_path() / name, path);
 }
