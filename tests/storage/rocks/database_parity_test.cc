@@ -146,12 +146,14 @@ TEST_F(DatabaseWithParity, DamageBeyondParityStopsCompactionsUntilTheNextStartAn
 }
 
 TEST_F(DatabaseWithParity, AScrubWritesTablesAgainWhoseDamageRocksDbHasNotMet) {
+  // Before the start, after which a compaction may write parity and new tables at any moment.
+  fs::remove_all(database_ / "parity");
+  const std::vector<fs::path> files = FilesOfRocksDb();
   {
     RunningStore running(options_);
     ExpectWhole(running);
-    fs::remove_all(database_ / "parity");
-    for (const fs::path& file : FilesOfRocksDb()) {
-      if (file.extension() == ".sst") std::ofstream(file, std::ios::app) << "no footer";
+    for (const fs::path& file : files) {
+      if (file.extension() == ".sst") std::fstream(file).seekp(0, std::ios::end) << "no footer";
     }
     Scrub(running);  // it cannot take a table that RocksDB is compacting
     EXPECT_EQ(Scrub(running).damaged, 0U);
