@@ -50,9 +50,12 @@ bool SetTimestampType(std::string_view text, TopicConfig* config) {
   return true;
 }
 
-bool IsCompressionType(std::string_view text) {
-  return text == "producer" || text == "uncompressed" || text == "gzip" || text == "lz4" ||
-         text == "snappy" || text == "zstd";
+bool SetCompression(std::string_view text, TopicConfig* config) {
+  if (text == "gzip") config->compression = Compression::kGzip;
+  if (text == "snappy") config->compression = Compression::kSnappy;
+  if (text == "lz4") config->compression = Compression::kLz4;
+  if (text == "zstd") config->compression = Compression::kZstd;
+  return config->compression != Compression::kNone || text == "producer" || text == "uncompressed";
 }
 
 /// nullopt: the text is none.
@@ -127,9 +130,9 @@ constexpr std::array kKeys = {
     IgnoredText("compression.gzip.level", "-1"),
     IgnoredText("compression.lz4.level", "9"),
     Key{"compression.type", "producer", "producer, uncompressed, gzip, lz4, snappy or zstd",
-        [](std::string_view text, TopicConfig*) { return IsCompressionType(text); },
-        "Accepted for compatibility: batches stay compressed, or not, as their producer sent them, "
-        "whatever is set here."},
+        SetCompression,
+        "The codec for batches that arrive uncompressed. Compressed ones stay as their producer "
+        "sent them."},
     IgnoredText("compression.zstd.level", "3"),
     Key{"delete.retention.ms", "86400000", "a number of milliseconds of 0 or more",
         [](std::string_view text, TopicConfig* config) {
@@ -335,6 +338,14 @@ Status CheckSettingsAgree(const std::map<std::string, std::string>& stored,
 Status ValidateTopicConfig(std::string_view key, std::string_view value) {
   TopicConfig ignored;
   return SetOne(key, value, &ignored);
+}
+
+bool HasKafkasEffect(std::string_view key, std::string_view value) {
+  if (key == "compression.type") return Trimmed(value) != "uncompressed";
+  if (key == "max.message.bytes") return ParseInteger(Trimmed(value)) <= kMaxBatchBytes;
+  if (key == "min.insync.replicas") return false;
+  const auto* const known = std::ranges::find(kKeys, key, &Key::name);
+  return known == kKeys.end() || known->documentation != kNoEffect;
 }
 
 Status CheckMinInsyncReplicas(int32_t wanted, int32_t replication_factor) {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "jangada/record.h"
 
 namespace jangada::server {
 
@@ -32,6 +33,8 @@ struct TopicConfig {
   int64_t retention_ms = 604'800'000;     // 7 days; -1: for ever
   int64_t retention_bytes = -1;           // per partition; -1: no limit
   int64_t max_message_bytes = 1'048'588;  // of one record batch
+  /// For the batches that arrive uncompressed.
+  Compression compression = Compression::kNone;
   TimestampType timestamp_type = TimestampType::kCreateTime;
   /// How far a producer's stamp may lie from the leader's clock.
   int64_t timestamp_after_max_ms = 3'600'000;
@@ -85,6 +88,10 @@ Status CheckSettingsAgree(const std::map<std::string, std::string>& stored,
 
 /// Whether one key may be set to that value; the same errors as ParseTopicConfig.
 Status ValidateTopicConfig(std::string_view key, std::string_view value);
+
+/// False if the setting is accepted only for compatibility with Kafka, or this value does less here
+/// than it does there.
+bool HasKafkasEffect(std::string_view key, std::string_view value);
 
 /// Whether a topic of so many replicas may ask for so many in sync: no more than a majority, by
 /// which records are acknowledged. kInvalidArgument.

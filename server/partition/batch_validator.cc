@@ -7,6 +7,7 @@
 #include "base/turn_clock.h"
 #include "server/partition/timestamp_limits.h"
 #include "storage/record_batch/records.h"
+#include "storage/record_batch/repack.h"
 
 namespace jangada::server {
 namespace {
@@ -20,7 +21,7 @@ constexpr int32_t kCheapRecords = 200'000;
 constexpr int32_t kFewRecords = 4'096;
 
 BatchValidator::Checked CheckRecords(BatchValidator::Checked batch,
-                                     const storage::BatchLimits& limits) {
+                                     const storage::BatchLimits& limits, Compression codec) {
   const std::string_view bytes = batch.bytes.view();
   if (batch.due_dates) {
     batch.header = storage::ValidateAndVisitHeaders(
@@ -33,6 +34,10 @@ BatchValidator::Checked CheckRecords(BatchValidator::Checked batch,
   if (batch.header.ok() && batch.header->max_timestamp_ms != batch.stamps.greatest_ms) {
     batch.bytes =
         Bytes(storage::WithMaxTimestamp(std::string(batch.bytes.view()), batch.stamps.greatest_ms));
+  }
+  if (batch.header.ok() && codec != Compression::kNone &&
+      batch.header->compression() == Compression::kNone) {
+    batch.bytes = storage::CompressedIfSmaller(std::move(batch.bytes), codec);
   }
   return batch;
 }
@@ -75,11 +80,13 @@ BatchValidator::Checked BatchValidator::Unchecked(Bytes batch, DueDates due_date
 std::optional<BatchValidator::Checked> BatchValidator::CheckIfCheap(const Bytes& batch,
                                                                     DueDates due_dates) const {
   const storage::BatchLimits limits = BatchLimitsOf(core_.config());
+  const Compression codec = core_.config().compression;
   const auto header = storage::ReadBatchHeader(batch.view());
   if (core_.options().workers == nullptr || !header.ok() || batch.size() > limits.max_batch_bytes) {
-    return CheckRecords(Unchecked(batch, due_dates), limits);
+    return CheckRecords(Unchecked(batch, due_dates), limits, codec);
   }
   const bool is_plain = header->compression() == storage::Compression::kNone;
+  if (is_plain && codec != Compression::kNone) return std::nullopt;
   if (batch.size() > (is_plain ? kCheapPlainBytes : kCheapCompressedBytes) ||
       header->record_count > kCheapRecords) {
     return std::nullopt;
@@ -87,9 +94,9 @@ std::optional<BatchValidator::Checked> BatchValidator::CheckIfCheap(const Bytes&
   if ((!is_plain || header->record_count > kFewRecords) && TurnClock::IsOverBudget()) {
     return std::nullopt;
   }
-  Checked checked =
-      CheckRecords(Unchecked(batch, due_dates),
-                   {.max_batch_bytes = batch.size(), .max_expanded_bytes = kCheapExpandedBytes});
+  Checked checked = CheckRecords(
+      Unchecked(batch, due_dates),
+      {.max_batch_bytes = batch.size(), .max_expanded_bytes = kCheapExpandedBytes}, codec);
   // With these limits a failure says nothing of a compressed batch.
   if (!is_plain && !checked.header.ok()) return std::nullopt;
   return checked;
@@ -105,8 +112,8 @@ void BatchValidator::CheckFirstOf(CallerKey caller) {
   RunAside(
       core_.options().workers, caller, core_.executor(),
       [batch = Unchecked(std::exchange(queue.front().request.batch, {}), queue.front().due_dates),
-       limits = BatchLimitsOf(core_.config())]() mutable {
-        return CheckRecords(std::move(batch), limits);
+       limits = BatchLimitsOf(core_.config()), codec = core_.config().compression]() mutable {
+        return CheckRecords(std::move(batch), limits, codec);
       },
       core_.lifetime().Guard(
           [this, caller](Checked checked) { OnChecked(caller, std::move(checked)); }));

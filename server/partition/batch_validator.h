@@ -1,7 +1,7 @@
 // BatchValidator: checks the records of the batches that producers send to one partition. A few
 // kilobytes can expand to many megabytes, so the shard checks only what is cheap, and only while
-// its turn is short. The workers check the rest, and later batches of the same caller wait behind
-// those. On the partition's shard.
+// its turn is short. The workers check the rest, and compress batches for a topic that has a codec.
+// Later batches of the same caller wait behind those. On the partition's shard.
 #pragma once
 
 #include <cstdint>
@@ -27,8 +27,8 @@ class BatchValidator {
  public:
   /// The outcome of a check.
   struct Checked {
-    Bytes bytes;  // the batch, with the true max timestamp in its header
-    Result<storage::BatchHeader> header = storage::BatchHeader();
+    Bytes bytes;  // the batch as it is to be stored, with the true max timestamp in its header
+    Result<storage::BatchHeader> header = storage::BatchHeader();  // as it was sent
     storage::StampCheck stamps = {};
     std::optional<queues::DueDateCheck> due_dates = {};  // only with DueDates::kChecked
   };

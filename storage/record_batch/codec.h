@@ -23,7 +23,7 @@ Result<std::string> DecompressZlib(std::string_view in, size_t max_bytes);
 /// kInvalidArgument for snappy, which this build only reads.
 Result<std::string> Compress(Compression compression, std::string_view in);
 
-/// The same for records that their producer had compressed so, which may be with snappy.
+/// The same on a node, where a producer or a topic has chosen the codec, which may be snappy.
 Result<std::string> CompressAgain(Compression compression, std::string_view in);
 
 /// With zstd, which then finds repetitions up to 2^window_log bytes apart. A reader needs as much

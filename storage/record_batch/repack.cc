@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/coding.h"
+#include "storage/record_batch/blank.h"
 #include "storage/record_batch/codec.h"
 #include "storage/record_batch/layout.h"
 
@@ -16,6 +17,17 @@ constexpr size_t kHarmlessBytes = 1 << 20;
 /// Every decoder should have a window of 8 MiB (RFC 8878, 3.1.1.1.2); libzstd has 128 MiB.
 constexpr int kPortableWindowLog = 23;
 constexpr int kLargestWindowLog = 27;
+
+/// A new string, since the codecs leave as much spare room as the records took before.
+std::string WithPackedRecords(std::string_view batch, Compression codec, std::string_view packed) {
+  std::string joined;
+  joined.reserve(kBatchHeaderSize + packed.size());
+  joined.append(batch.substr(0, kBatchHeaderSize)).append(packed);
+  const auto attributes = LoadBig<int16_t>(joined.data() + kAttributesAt);
+  StoreBig(joined.data() + kAttributesAt,
+           static_cast<int16_t>((attributes & ~kCodecBits) | static_cast<int>(codec)));
+  return joined;
+}
 
 }  // namespace
 
@@ -37,11 +49,14 @@ Result<std::string> Repack(std::string_view batch, Compression codec, std::strin
                  "what is left of a batch would take " + std::to_string(packed.size()) +
                      " bytes, which is too much to replicate; write its keys again"};
   }
-  packed.insert(0, batch.substr(0, kBatchHeaderSize));
-  const auto attributes = LoadBig<int16_t>(packed.data() + kAttributesAt);
-  StoreBig(packed.data() + kAttributesAt,
-           static_cast<int16_t>((attributes & ~kCodecBits) | static_cast<int>(codec)));
-  return packed;
+  return WithPackedRecords(batch, codec, packed);
+}
+
+Bytes CompressedIfSmaller(Bytes batch, Compression codec) {
+  const std::string_view records = batch.view().substr(kBatchHeaderSize);
+  const Result<std::string> packed = CompressAgain(codec, records);
+  if (!packed.ok() || packed->size() >= records.size()) return batch;
+  return Sealed(WithPackedRecords(batch.view(), codec, *packed));
 }
 
 }  // namespace jangada::storage

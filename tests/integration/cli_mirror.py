@@ -10,10 +10,13 @@ class MirrorCommandsTest(CliTest):
         source, target = (self.enterContext(Cluster(nodes=1)) for _ in range(2))
         self.cli = Cli(target.addresses())
         source.run("produce", "orders", "--create", "--value", "one", "--value", "two")
+        source.run("topic", "alter", "orders", "--set", "flush.ms=5", "--set", "compression.type=zstd")
         properties = write_properties(source.folder / "source.properties", source.addresses("kafka"))
         mirror = Mirror(target, properties, "orders")
         self.assertRegex(self.both("mirror plan", *mirror.source)[0],
                          r"TOPIC +PARTITIONS +RECORDS +MIRRORED\norders +1 +2 +yes\n")
+        self.assertEqual([warning for warning in mirror.json("plan")["warnings"] if "effect" in warning],
+                         ["flush.ms=5 of orders would not have its effect here"])
         with mirror:
             mirror.await_ends({("orders", 0): 2})
             self.assertRegex(self.both("mirror status")[0],

@@ -1,5 +1,6 @@
 // jangada mirror plan
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <set>
 
@@ -11,6 +12,7 @@
 #include "client/cli/parser/values.h"
 #include "client/mirror/readiness.h"
 #include "client/mirror/source/rules.h"
+#include "server/cluster/topic_config.h"
 
 namespace jangada::client {
 namespace {
@@ -26,6 +28,8 @@ struct MirrorPlan {
   std::vector<std::string> groups;
   std::vector<std::string> warnings;
   std::vector<std::string> commands;
+  /// From KEY=VALUE to its topics. A broker's setting is one of all its topics.
+  std::map<std::string, std::vector<std::string>> settings_without_effect;
 };
 
 Status PlanTopic(const MirrorSetup& setup, const mirror::SourceCluster& cluster,
@@ -39,7 +43,21 @@ Status PlanTopic(const MirrorSetup& setup, const mirror::SourceCluster& cluster,
                                  response.refused_configs().end());
   for (const auto& [key, why] : refused)
     plan.warnings.push_back(mirror::RefusedSetting(name, key, why));
+  for (const server::TopicConfigRow& row : server::DescribeTopicConfig(*settings)) {
+    if (row.value == row.default_value || refused.contains(row.name)) continue;
+    if (server::HasKafkasEffect(row.name, row.value)) continue;
+    plan.settings_without_effect[row.name + "=" + row.value].push_back(name);
+  }
   return {};
+}
+
+void WarnOfSettingsWithoutEffect(MirrorPlan& plan) {
+  for (const auto& [setting, topics] : plan.settings_without_effect) {
+    const int64_t others = std::ssize(topics) - 1;
+    plan.warnings.push_back(setting + " of " + topics.front() +
+                            (others > 0 ? " and " + Counted(others, "other topic") : "") +
+                            " would not have its effect here");
+  }
 }
 
 /// A fetch shows whether the user may read, and whether the oldest batch has a format that works.
@@ -75,6 +93,7 @@ Status PlanTopics(const MirrorSetup& setup, mirror::Source& source,
     if (!fits.ok()) plan.warnings.push_back(name + " cannot be mirrored: " + fits.error().message);
     plan.topics.push_back(std::move(planned));
   }
+  WarnOfSettingsWithoutEffect(plan);
   TryFirstBatches(source, cluster, starts, plan);
   return {};
 }

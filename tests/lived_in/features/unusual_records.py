@@ -12,7 +12,7 @@ BYTES = (None, b"", b"\xff\x00\xfe")
 
 class UnusualRecords(Feature):
     def build(self) -> None:
-        self.cluster.create_topic(UNUSUAL, 1)
+        self.cluster.create_topic(UNUSUAL, 1, "compression.type=lz4")  # for the batch that arrives uncompressed
         for codec in CODECS:
             producer = self.cluster.producer("kafka", f"shop.{codec}",
                                              settings={"compression.type": codec, "linger.ms": 1000})

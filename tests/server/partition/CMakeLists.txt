@@ -4,7 +4,8 @@ jangada_library(jangada_test_cluster
   PUBLIC jangada_cleaner jangada_partition jangada_mem_log_store jangada_record_batch)
 
 jangada_test(partition_tests
-  SOURCES batch_header_test.cc compaction_replicas_test.cc compaction_test.cc follower_read_test.cc idempotence_test.cc
+  SOURCES batch_header_test.cc compaction_replicas_test.cc compaction_test.cc compression_test.cc
+    follower_read_test.cc idempotence_test.cc
     log_watchers_test.cc mirror_test.cc partition_read_test.cc partition_retention_test.cc partition_state_test.cc partition_test.cc
     partition_waiting_test.cc producers_test.cc queues/queue_handover_test.cc queues/queue_operator_test.cc
     queues/queue_progress_test.cc queues/queue_storm_test.cc queues/queue_test.cc repeated_batches_test.cc
