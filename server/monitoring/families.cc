@@ -322,7 +322,8 @@ void AddTransport(const TransportStats& transport, Families& out) {
 void AddGrpc(const GrpcStats& api, Families& out) {
   Family& requests =
       Counter(out, "jangada_grpc_requests_total",
-              "gRPC calls that ended, by status, of every service but health and reflection.");
+              "Clients' gRPC calls that ended, by status, of every service but health and "
+              "reflection. Each refused request of a ProduceStream counts too.");
   for (const MethodStats& method : api.methods) {
     for (size_t code = 0; code < kGrpcCodes; ++code) {
       if (method.by_code[code] == 0 && code != 0) continue;

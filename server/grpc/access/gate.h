@@ -59,6 +59,8 @@ class Admission {
   /// With an error of Authorize. One about a topic names it in its detail.
   void Refuse(const Error& error, const Message& request);
   void Refuse(const grpc::Status& status) { refusal_ = status; }
+  /// Another node has passed the call on. That one counts it, and applies its client's quota.
+  bool charged_elsewhere() const { return charged_elsewhere_; }
 
   // The rest REQUIRES: ok().
 
@@ -75,8 +77,6 @@ class Admission {
   const std::string& owner() const { return owner_; }
   /// The caller's turn at the workers.
   CallerKey turn() const { return CallerKeyOf(owner_.empty() ? caller_.host : owner_); }
-  /// Another node has passed the call on, and has applied its client's quota.
-  bool charged_elsewhere() const { return charged_elsewhere_; }
 
   /// A stream asks again for each message. It outlives the expiry of a password's token, but not
   /// the deletion of its user or a new password. It ends with a provider's token, and when the node

@@ -1,6 +1,7 @@
 // CallMeter: counts the calls of the gRPC services, by method and status, and how long each request
 // took. Apart from Kafka's RequestMeter, for a call here may be a stream: it stays open, answers
-// many requests and ends once, with a status. Any thread; no lock and no allocation per call.
+// many requests and ends once, with a status. A call that another node has passed on counts only as
+// open, since that node counts it too. Any thread; no lock and no allocation per call.
 #pragma once
 
 #include <array>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "base/latency_histogram.h"
+#include "server/grpc/access/gate.h"
 #include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/grpc_stats.h"
 
@@ -16,12 +18,14 @@ namespace jangada::server::grpc_api {
 
 class CallMeter {
  public:
-  void Began(const RpcRule& rpc) { ++counters_[rpc.index].open; }
+  void Began(const Admission& call) { ++counters_[call.rule().index].open; }
   /// `code`: gRPC's, of the status that the call ended with.
-  void Ended(const RpcRule& rpc, int code);
+  void Ended(const Admission& call, int code);
+  /// Also for a request that a stream refuses while it goes on.
+  void CountStatus(const Admission& call, int code);
   /// A request was answered, however.
-  void Answered(const RpcRule& rpc, int64_t took_us) {
-    counters_[rpc.index].latency.Record(took_us);
+  void Answered(const Admission& call, int64_t took_us) {
+    if (!call.charged_elsewhere()) counters_[call.rule().index].latency.Record(took_us);
   }
 
   std::vector<MethodStats> Stats() const;

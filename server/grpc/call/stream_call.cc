@@ -25,7 +25,7 @@ void StreamCall::AdmitRequest(bool has_arrived, grpc::ByteBuffer& wire,
 void StreamCall::OnAdmission(Admission admission) {
   admission_ = std::move(admission);
   scope_.SetCaller(admission_);
-  shared_.meter.Began(admission_.rule());
+  shared_.meter.Began(admission_);
   admission_.ok() ? WatchTokenAndServer() : End(admission_.refusal());
   std::unique_lock lock(mutex_);
   if (!ending_) {
@@ -94,7 +94,7 @@ void StreamCall::FinishIfOver() {
   finished_ = true;
   const grpc::Status& status = disconnected_ ? grpc::Status::CANCELLED : *concluded;
   lock.unlock();
-  shared_.meter.Ended(admission_.rule(), status.error_code());
+  shared_.meter.Ended(admission_, status.error_code());
   Finish(status);
 }
 

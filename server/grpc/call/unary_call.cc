@@ -31,7 +31,7 @@ void UnaryCall::OnAdmission(Admission admission) {
   admission_ = std::move(admission);
   is_costly_ = Workers::IsCurrent();
   began_ = Now();
-  shared_.meter.Began(admission_.rule());
+  shared_.meter.Began(admission_);
   if (!admission_.ok()) return End(admission_.refusal());
   scope_.SetCaller(admission_);
   SetTimeLimit(kDefaultCallUs);  // from now: the time of a slow upload does not count
@@ -79,8 +79,8 @@ void UnaryCall::End(const grpc::Status& status) {
   if (status.ok() && !TakeRoomForList()) {
     return End(StatusOf(Throttled(shared_, client()), nullptr, shared_.broker));
   }
-  shared_.meter.Answered(admission_.rule(), -MicrosUntil(began_));
-  shared_.meter.Ended(admission_.rule(), status.error_code());
+  shared_.meter.Answered(admission_, -MicrosUntil(began_));
+  shared_.meter.Ended(admission_, status.error_code());
   if (!status.ok()) return Finish(status);
   RepairStrings(response_.get());
   if (first_fields_.empty()) {

@@ -245,10 +245,11 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
     ToProto(*result, ticket.where.partition, ack.message.mutable_ack());
   } else {
     *ack.message.mutable_error() = DetailOf(result.error(), &ticket.where, shared_.broker);
+    shared_.meter.CountStatus(admission_, PresentationOf(result.error().code).code);
   }
   if (ticket.budgeted) shared_.produce_bytes.Return(ticket.bytes);
   if (ticket.share != nullptr) *ticket.share = {};
-  shared_.meter.Answered(admission_.rule(), -MicrosUntil(ticket.read_at));
+  shared_.meter.Answered(admission_, -MicrosUntil(ticket.read_at));
   {
     const std::lock_guard lock(mutex_);
     if (result.ok()) {

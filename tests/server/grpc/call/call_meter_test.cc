@@ -90,6 +90,32 @@ TEST_F(CallMeterTest, EachRequestOfAProduceStreamHasItsTime) {
   EXPECT_EQ(Of("ProduceStream").by_code[grpc::StatusCode::OK], 1u);
 }
 
+TEST_F(CallMeterTest, ARequestThatAProduceStreamRefusesIsCountedUnderItsStatus) {
+  const auto context = Context();
+  auto stream = node_.log->ProduceStream(context.get());
+  for (const char* topic : {"no such topic!", "t", "no such topic!"}) {
+    v1::ProduceStreamRequest request;
+    *request.mutable_produce() = One(topic, 0, "v");
+    ASSERT_TRUE(stream->Write(request));
+    v1::ProduceStreamResponse response;
+    ASSERT_TRUE(stream->Read(&response));
+  }
+  EXPECT_EQ(Of("ProduceStream").by_code[grpc::StatusCode::INVALID_ARGUMENT], 2u);
+  stream->WritesDone();
+  EXPECT_TRUE(stream->Finish().ok());
+}
+
+TEST_F(CallMeterTest, ACallThatIsPassedOnIsCountedOnlyByTheNodeOfItsClient) {
+  SetLeader({"t", 0}, NodeId(2));
+  Produce(node_, One("t", 0, "v"));
+  EXPECT_EQ(Of("Produce").by_code[grpc::StatusCode::OK], 1u);
+  for (const MethodStats& stats : Node(2).server->stats().methods) {
+    EXPECT_EQ(stats.by_code[grpc::StatusCode::OK], 0u) << stats.method;
+    EXPECT_EQ(stats.latency.count(), 0u) << stats.method;
+    EXPECT_EQ(stats.open, 0) << stats.method;
+  }
+}
+
 TEST_F(CallMeterTest, AConsumeThatItsClientLeavesIsNoLongerOpen) {
   const auto context = Context();
   v1::ConsumeRequest request;
