@@ -47,6 +47,7 @@ bool RequestPipeline::OnReply(uint64_t number, Reply reply) {
   Slot& waiting = slots_[number - first_slot_];
   bytes_ += FrameBytes(reply);
   waiting.reply_room.Resize(reply.held.bytes());
+  closes_ |= reply.close.has_value();
   waiting.reply = std::move(reply);
   order_.OnAnswered(waiting.ordering);
   return number == first_slot_ || holds_refusal();

@@ -46,7 +46,8 @@ class RequestPipeline {
 
   // ---- requests ----
 
-  bool MayStart(Ordering ordering) const { return order_.MayStart(ordering); }
+  /// None starts behind a reply that closes the connection, since it would get no answer.
+  bool MayStart(Ordering ordering) const { return !closes_ && order_.MayStart(ordering); }
   /// REQUIRES: none is queued.
   void Queue(Queued request) { queued_ = std::move(request); }
   /// Null: there is none.
@@ -103,6 +104,7 @@ class RequestPipeline {
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;
   bool newest_parks_ = false;
+  bool closes_ = false;
   std::vector<Slot> writing_;                         // they came before slots_
   std::vector<boost::asio::const_buffer> unwritten_;  // of their replies
   size_t writing_bytes_ = 0;

@@ -248,6 +248,10 @@ asio::awaitable<void> Session::ReadLoop() {
       co_await asio::post(socket.get_executor(), asio::use_awaitable);  // behind the replies
       continue;
     }
+    if (cutter_.failure()) {  // EndWrite refuses it
+      co_await reader_wake_.async_wait(kAwait);
+      continue;
+    }
     if (const std::optional<std::string>& why = stream_.tls_end()) co_return Close(*why);
     // No memory is held for a connection that says nothing: first it becomes readable.
     const auto [error] = co_await socket.async_wait(asio::ip::tcp::socket::wait_read, kAwait);
@@ -264,7 +268,7 @@ void Session::ReadAvailable() {
     const ClientStream::ReadOutcome read = stream_.Read(cutter_, was_in_frame && memory_.full());
     if (read.failure) return Close(*read.failure);
     if (read.got_bytes) OnBytes(was_in_frame);
-    if (closed_ || stream_.tls_end()) return;
+    if (closed_ || cutter_.failure() || stream_.tls_end()) return;
     // librdkafka before 2.10 leaves Nagle's algorithm on, and with TLS writes a request in pieces.
     // It sends the rest only once the first piece is acknowledged.
     const bool is_partial = cutter_.in_frame() || stream_.in_record();
@@ -277,9 +281,14 @@ void Session::ReadAvailable() {
 void Session::OnBytes(bool was_in_frame) {
   timeouts_.OnRead(group_.NowUs(), /*begins_frame=*/!was_in_frame || cutter_.has_whole());
   HandOn();
-  if (const std::optional<std::string>& why = cutter_.failure()) return Refuse(*why);
+  if (cutter_.failure()) return RefuseBadFrameInTurn();
   if (closed_ || RefusesBeforeLogin(cutter_.frame_bytes())) return;
   memory_.CountFrame(cutter_.held_bytes());
+}
+
+void Session::RefuseBadFrameInTurn() {
+  const std::optional<std::string>& why = cutter_.failure();
+  if (why && IsThrough() && pipeline_.writing_bytes() == 0) Refuse(*why);
 }
 
 bool Session::RefusesBeforeLogin(size_t frame_bytes) {
@@ -458,6 +467,7 @@ void Session::EndWrite() {
     const std::optional<std::string>& why = slot.reply->close;
     if (why) slot.reply->sends_on ? Close(*why) : Refuse(*why);
   }
+  RefuseBadFrameInTurn();
   reader_wake_.cancel();  // there may be room again
 }
 

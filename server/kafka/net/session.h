@@ -65,6 +65,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void ReadAvailable();
   /// The cutter has got bytes. `was_in_frame`: before them.
   void OnBytes(bool was_in_frame);
+  /// Closes the connection for a frame's bad length, once the requests before it are answered.
+  void RefuseBadFrameInTurn();
   /// Closes the connection if its client must log in before it sends a request of that size.
   bool RefusesBeforeLogin(size_t frame_bytes);
   /// Hands the next whole frames to the dispatcher, a few at a time.

@@ -197,6 +197,25 @@ TEST_F(KafkaListener, SmallRepliesThatFillTheSocketComeWhole) {
   }
 }
 
+TEST_F(KafkaListener, RequestsBeforeAFatalOneAreAnsweredAndNoneBehindItTakesEffect) {
+  Start();
+  constexpr int kBefore = 10;
+  const std::string produce = EncodeRequest(ProduceOf("t", BatchOf({"a"})), 9);
+  const std::string empty_frame(4, '\0');
+  const std::string unknown_key("\0\0\0\x08\x7f\xff\0\0\0\0\0\0", 12);
+  for (const std::string& fatal : {empty_frame, unknown_key}) {
+    broker_.produces = 0;
+    std::string sent;
+    for (int i = 0; i < kBefore; ++i) sent += produce;
+    Client client(port());
+    ASSERT_TRUE(client.Send(sent.append(fatal).append(produce)));
+    for (int i = 0; i < kBefore; ++i) ASSERT_FALSE(client.Receive().empty()) << i;
+    EXPECT_TRUE(client.Ended());
+    ASSERT_TRUE(AwaitConnections(0));
+    EXPECT_EQ(broker_.produces, kBefore);
+  }
+}
+
 TEST_F(KafkaListener, GarbageIsClosedAndOthersAreServedOn) {
   Start();
   Client good(port());
