@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/troubles.h"
 #include "server/cluster/fields.h"
 #include "server/controller/lost_disk.h"
 #include "server/controller/nodes.h"
@@ -11,6 +12,12 @@ namespace jangada::server {
 namespace {
 
 using server::Name;
+
+constexpr troubles::Trouble kOlderVersionRefused{
+    .kind = "older_version_refused",
+    .what = "refused a node whose version is too old",
+    .impact = "the two cannot replicate to each other",
+    .next = "upgrade that node; from 0.5.0 or earlier, stop all nodes and upgrade them together"};
 
 std::string Name(const SeedNode& seed_node) {
   return Name(seed_node.node) + " at " + seed_node.peer.ToString();
@@ -274,6 +281,7 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
   }
   const uint32_t level = std::max(self.feature_level, metadata ? metadata->feature_level : 0);
   if (peer.feature_level < level) {
+    troubles::Note(kOlderVersionRefused, "the last was " + Name(peer.node));
     return denied(Name(peer.node) + " runs a program that knows feature levels up to " +
                   std::to_string(peer.feature_level) + ", and " + Name(self.node) +
                   " needs level " + std::to_string(level) + ": start " + Name(peer.node) +

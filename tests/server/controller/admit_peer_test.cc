@@ -1,4 +1,5 @@
 // Whom a node lets connect: AdmitPeer of server/controller/bootstrap.
+#include "base/troubles.h"
 #include "fakes.h"
 #include "gtest/gtest.h"
 #include "server/controller/bootstrap.h"
@@ -70,6 +71,7 @@ TEST(AdmitPeer, AnOlderProgramIsRefusedOnceTheClusterUsesMoreThanItKnows) {
       EXPECT_NE(status.error().message.find(part), std::string::npos) << status.error();
     }
   }
+  EXPECT_GT(troubles::Counts()["older_version_refused"], 0U) << "status names the cause";
   older.feature_level = kFloorFeatureLevel + 1;
   older.cluster_id = MakeUuid(7);
   EXPECT_TRUE(AdmitPeer(self, &metadata, older).ok());
