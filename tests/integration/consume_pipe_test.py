@@ -5,6 +5,7 @@ import os
 import signal
 import socket
 import subprocess
+import time
 from typing import Any
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
@@ -204,16 +205,19 @@ class GroupPipeTest(EitherWay, PipeCase):
         self.fill(1, first=5)
         self.assertEqual(self.take(consumer.stdout, 4), [2, 3, 4, 5])
 
-    def test_a_partition_moves_without_a_repetition_from_a_reader_that_keeps_up(self) -> None:
+    def test_a_partition_moves_with_the_record_at_hand_and_without_those_before_it(self) -> None:
         for number, words in enumerate([[], ["--incremental"]]):
             self.name += str(number)
             self.do("topic", "create", self.name, "--partitions", "2")
+            began = time.monotonic()
             first = self.start("--follow", *words)
-            for partition in ("0", "1"):
+            for partition in ("0", "1", "0", "1"):
                 self.do("produce", self.name, "--partition", partition, "--value", "0")
                 self.take(first.stdout, 1)
             second = self.start("--follow", *words)
             self.eventually(lambda: [len(one["partitions"]) for one in self.group()["members"]] == [1, 1], "shares")
-            for partition in ("0", "1"):
-                self.do("produce", self.name, "--partition", partition, "--value", "1")
-            self.assertEqual(self.take(first.stdout, 1) + self.take(second.stdout, 1), [1, 1])
+            self.eventually(lambda: self.done() >= 3, "what the reader has finished to be committed")
+            # Its last record counts as done only after 24 s, which a slow machine may have taken.
+            self.assertTrue(self.done() == 3 or time.monotonic() - began > 24)
+            first.kill()
+            second.kill()

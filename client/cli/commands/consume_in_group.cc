@@ -323,7 +323,7 @@ class GroupPrinter {
     version_ = membership.version;
     if (options_.topics.size() > 1 && !membership.partitions.empty()) NoteNewTopics();
     if (options_.incremental) return FollowIncrementally(membership);
-    if (share_) out_.EndInputEarly();
+    if (share_) out_.AwaitAllTaken();
     TRY(CommitMeanwhile());
     if (share_) earlier_ = share_->Undone();
     share_.reset();
@@ -354,7 +354,7 @@ class GroupPrinter {
       const auto is_revoked = [&](const auto& one) {
         return membership.revoked.contains(one.first);
       };
-      if (share_ && std::ranges::any_of(share_->Undone(), is_revoked)) out_.EndInputEarly();
+      if (share_ && std::ranges::any_of(share_->Undone(), is_revoked)) out_.AwaitAllTaken();
       TRY(CommitMeanwhile());
     }
     // A later version may withdraw the revoke, and has only the offsets with which the partitions

@@ -118,13 +118,14 @@ void RecordOutput::Pause() const {
   AwaitHangup(std::clamp((NowUs() - taken_at_us_) / 2, kShortestPauseUs, kLongestPauseUs));
 }
 
-void RecordOutput::EndInputEarly() {
+void RecordOutput::AwaitAllTaken() {
   const int64_t give_up_us = NowUs() + kTakeRestUs;
-  for (Refresh(); !is_all_taken(); Refresh()) {
-    if (is_reader_gone_ || NowUs() >= give_up_us) return;
-    Pause();
-  }
-  if (is_all_done()) return;
+  for (Refresh(); !is_all_taken() && !is_reader_gone_ && NowUs() < give_up_us; Refresh()) Pause();
+}
+
+void RecordOutput::EndInputEarly() {
+  AwaitAllTaken();
+  if (!is_all_taken() || is_all_done()) return;
   if (AwaitHangup(StopSignal::caught() != 0 ? kReaderEndsUs : 0) == 0) EndInput();
 }
 

@@ -39,9 +39,12 @@ class RecordOutput {
 
   /// No record follows, so all that the reader has taken is done.
   void EndInput() { done_ = taken_; }
-  /// The same after a signal, an error or a rebalance, but only if the reader takes the rest within
-  /// a few seconds and is still there.
+  /// The same after a signal or an error, but only if the reader takes the rest within a few
+  /// seconds and is still there.
   void EndInputEarly();
+  /// Gives the reader those seconds before a rebalance. Its last record stays undone, since it may
+  /// still be working on it.
+  void AwaitAllTaken();
 
   bool has_reader() const { return kind_ != Kind::kFile; }
   int64_t written() const { return written_; }
