@@ -1,6 +1,7 @@
 """Without a terminal, a command that would lose records needs --yes, and any other goes on without it."""
 
 import json
+import subprocess
 import time
 from typing import Any
 
@@ -75,7 +76,21 @@ class ConsentTest(ClusterCase):
         self.needs_yes("config", "set", "groups.offsets_retention_minutes=1")
         self.assertEqual(self.committed("billing"), 4)
         self.do(*reset, "end", "--yes")
+        self.do("topic", "alter", "orders", "--partitions", "2", "--yes")
+        self.do("produce", "orders", "--partition", "1", "--value", "in a partition without a commit")
+        self.needs_yes("group", "delete", "billing")
+        self.do(*reset, "end", "--yes")
         self.do("group", "delete", "billing")
+
+    def test_a_queue_is_not_deleted_while_jobs_wait_behind_an_open_transaction(self) -> None:
+        self.do("topic", "create", "held")
+        self.do("queue", "create", "held", "held")
+        with subprocess.Popen([*self.cluster.command(), "produce", "held", "--transaction"], text=True,
+                              stdin=subprocess.PIPE) as writer:
+            print("pending", file=writer.stdin, flush=True)
+            self.do("consume", "held", "--isolation", "read-uncommitted", "--count", "1")
+            self.do("produce", "held", "--value", "acknowledged")
+            self.needs_yes("queue", "delete", "held")
 
     def test_a_queue_is_set_back_but_skips_nothing(self) -> None:
         self.topic("jobs")

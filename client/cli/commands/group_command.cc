@@ -4,6 +4,7 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -416,8 +417,21 @@ Command ResetRow() {
 bool HasUnreadRecords(const Context& context, const std::string& group) {
   const Result<GroupView> view = context.client.DescribeGroup(group, context.timeout_ms);
   if (!view.ok()) return view.error().code != ErrorCode::kNotFound;
-  return std::ranges::any_of(view->partitions, [](const GroupPartitionView& partition) {
-    return partition.committed_offset >= 0 && partition.lag_records != 0;
+  std::set<TopicPartition> committed;
+  std::set<std::string> topics;
+  for (const GroupPartitionView& partition : view->partitions) {
+    if (partition.committed_offset < 0) continue;
+    if (partition.lag_records != 0) return true;
+    committed.insert(partition.where);
+    topics.insert(partition.where.topic);
+  }
+  if (topics.empty()) return false;
+  // No lag counts a partition without a commit, or what lies behind an open transaction.
+  const auto states =
+      context.client.DescribePartitions({topics.begin(), topics.end()}, context.timeout_ms);
+  return !states.ok() || std::ranges::any_of(*states, [&](const PartitionStateView& state) {
+    return !state.from_leader || state.holding_transaction ||
+           (!committed.contains(state.where) && state.high_watermark > state.log_start_offset);
   });
 }
 

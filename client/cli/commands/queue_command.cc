@@ -305,10 +305,18 @@ Command QueueDescribeRow() {
 bool HasRecordsLeft(const Context& context, const std::string& queue) {
   const auto described = QueueCalls{context.client, context.timeout_ms}.Describe(queue);
   if (!described.ok()) return described.error().code != ErrorCode::kNotFound;
-  return !described->silent_partitions().empty() ||
-         std::ranges::any_of(described->partitions(), [](const v1::QueueBacklog& one) {
-           return one.waiting() + one.in_flight() + one.delayed() + one.dead() > 0;
-         });
+  if (!described->silent_partitions().empty()) return true;
+  std::vector<OffsetQuery> ends;
+  for (const v1::QueueBacklog& one : described->partitions()) {
+    if (one.waiting() + one.in_flight() + one.delayed() + one.dying() + one.dead() > 0) return true;
+    ends.push_back({.where = {one.topic(), one.partition()}, .at = OffsetQuery::At::kLatest});
+  }
+  if (ends.empty()) return false;
+  // The queue does not count the records behind an open transaction.
+  const auto listed = context.client.ListOffsets(ends, context.timeout_ms);
+  return !listed.ok() || std::ranges::any_of(*listed, [](const OffsetAnswer& end) {
+    return end.last_stable_offset < end.offset;
+  });
 }
 
 Status DeleteQueue(const Context& context, const std::string& queue) {
