@@ -32,6 +32,7 @@ Intake::Admission Intake::Admit(Pending* pending, int64_t wait_ms) {
     return shut_ || buffered_bytes_ == 0 ||
            buffered_bytes_ + pending->charged_bytes <= buffer_bytes_;
   });
+  if (shut_) return Admission::kClosed;
   return in_time ? Take(pending) : Admission::kNoRoom;
 }
 
@@ -42,7 +43,6 @@ Intake::Admission Intake::AdmitAnyway(Pending* pending) {
 
 /// REQUIRES: mutex_ is held.
 Intake::Admission Intake::Take(Pending* pending) {
-  if (shut_) return Admission::kClosed;
   buffered_bytes_ += pending->charged_bytes;
   ++under_way_;
   incoming_.push_back(std::move(*pending));
@@ -84,7 +84,7 @@ int64_t Intake::under_way() const {
 
 Intake::Taken Intake::TakeAll() {
   const std::lock_guard lock(mutex_);
-  return {.records = std::exchange(incoming_, {}), .in_a_hurry = waiting_for_all_ > 0};
+  return {.records = std::exchange(incoming_, {}), .in_a_hurry = shut_ || waiting_for_all_ > 0};
 }
 
 void Intake::Through(int64_t records, size_t charged_bytes) {

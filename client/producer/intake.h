@@ -40,11 +40,11 @@ class Intake {
   // ---- any thread ----
   /// Takes `pending` if there is room within the time; else leaves it as it is.
   Admission Admit(Pending* pending, int64_t wait_ms);
-  /// The same whether there is room or not: for the loop, which must not wait for itself.
+  /// The same even without room, or after Shut: for the loop, which must not wait for itself.
   Admission AdmitAnyway(Pending* pending);
   /// One that is not admitted counts all the same until it is Through: its callback must run.
   void CountRefused();
-  /// Nothing is admitted from now on.
+  /// Admit takes nothing from now on.
   void Shut();
   /// Waits until everything is through; what comes meanwhile is taken to be in a hurry.
   bool AwaitAllThrough(int64_t timeout_ms);

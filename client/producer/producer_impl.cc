@@ -49,8 +49,8 @@ bool Producer::Impl::Admit(Intake::Pending* pending, int64_t wait_ms) {
     Refuse(std::move(*pending), options_are_good_.error());
     return true;
   }
-  // A callback that sends must not wait for itself.
-  const bool may_wait = wait_ms == 0 || !core_.loop.IsCurrent();
+  // A callback that sends must not wait for itself. The last flush includes its records.
+  const bool may_wait = wait_ms == 0 || !core_.loop.IsCurrent() || closed_;
   switch (may_wait ? intake_.Admit(pending, wait_ms) : intake_.AdmitAnyway(pending)) {
     case Intake::Admission::kTaken: return true;
     case Intake::Admission::kTakenFirst:

@@ -348,6 +348,17 @@ TEST_F(ClientTest, ARecordMayBeSentWithoutACallback) {
   EXPECT_EQ(cluster_.Records(At("t", 0)).size(), 1U);
 }
 
+TEST_F(ClientTest, AProducerThatEndsDeliversWhatItsCallbacksSendMeanwhile) {
+  CreateTopic("t", 1, NodeId(1));
+  {
+    Producer producer(*client_, {.linger_ms = kOutlastsTestMs});
+    producer.Send("t", {.value = "first"}, [&producer](const Result<Delivery>&) {
+      producer.Send("t", {.value = "second"}, nullptr);
+    });
+  }
+  EXPECT_EQ(cluster_.Records(At("t", 0)).size(), 2U);
+}
+
 TEST_F(ClientTest, AProducerThatIsClosedHasSentWhatItTookAndTakesNoMore) {
   CreateTopic("t", 1, NodeId(1));
   ProducerOptions options = kQuick;

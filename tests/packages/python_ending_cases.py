@@ -118,6 +118,17 @@ class EndingTest(unittest.TestCase):
         self.assertEqual(errors, "")
         self.assert_written_once("kept", "dropped", "asyncio", "thread", "handler")
 
+    def test_a_log_handler_ships_its_buffer(self):
+        self.run_program(f"""
+            import logging.handlers
+            shipper, producer = logging.Handler(), connect()
+            shipper.emit = lambda line: producer.send(TOPIC, line.getMessage())
+            logging.getLogger("app").addHandler(logging.handlers.MemoryHandler({COUNT + 1}, target=shipper))
+            for number in range({COUNT}):
+                logging.getLogger("app").warning("logged-%d", number)
+            """)
+        self.assert_written_once("logged")
+
     def test_a_script_that_fails_delivers_too(self):
         self.run_program("send('before'); raise ValueError", exit_code=1)
         self.assert_written_once("before")

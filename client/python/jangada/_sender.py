@@ -4,7 +4,9 @@ Its own thread keeps the time and reports outcomes. That thread and the stream e
 """
 
 import atexit
+import contextlib
 import itertools
+import logging
 import math
 import threading
 import time
@@ -443,10 +445,19 @@ class Sender:
 _ALL: weakref.WeakSet[Sender] = weakref.WeakSet()
 
 
+def _flush_log_handlers() -> None:
+    """A handler may ship its buffer through a producer, and logging flushes it only when those are closed."""
+    for logger in [logging.root, *logging.root.manager.loggerDict.values()]:
+        for handler in getattr(logger, "handlers", ()):
+            with contextlib.suppress(Exception):  # logging flushes it again, and reports the failure
+                handler.flush()
+
+
 @atexit.register
 def _finish_all() -> None:
     """It is registered after the handler of _nodes, and so runs while the connections are open."""
     try:
+        _flush_log_handlers()
         _ending.current().finish()
     finally:
         for sender in list(_ALL):
