@@ -2,7 +2,8 @@
 jangada_test(client_tests
   SOURCES cli/balance/balance_plan_test.cc cli/balance/balance_property_test.cc cli/balance/move_window_test.cc
     cli/bench/bench_test.cc cli/cli_test.cc cli/command_line_test.cc
-    cli/compaction_test.cc cli/dev/dev_test.cc cli/input/retention_test.cc cli/input/setting_units_test.cc
+    cli/compaction_test.cc cli/dev/dev_test.cc cli/input/key_index_test.cc cli/input/retention_test.cc
+    cli/input/setting_units_test.cc
     cli/output/partition_report_test.cc cli/parser/arguments_test.cc cli/parser/completion_test.cc
     cli/parser/suggest_test.cc cli/parser/values_test.cc cli/recover/recover_plan_test.cc
     cli/recover/recover_survey_test.cc cli/settings/profile_test.cc
@@ -27,6 +28,7 @@ jangada_test(rpc_tests
 jangada_python_test(cli_manual_test FILE cli/manual_test.py)
 jangada_python_test(cli_zsh_test FILE cli/zsh_test.py)
 jangada_python_test(cli_credentials_test FILE cli/credentials_test.py LABELS integration extended)
+jangada_python_test(cli_keys_test FILE cli/keys_test.py LABELS integration downloads)
 jangada_python_test(cli_leader_change_test FILE cli/leader_change_test.py LABELS integration)
 jangada_python_test(cli_new_node_test FILE cli/new_node_test.py LABELS integration)
 jangada_python_test(cli_wait_test FILE cli/wait_test.py LABELS integration)

@@ -129,9 +129,9 @@ class ProduceJsonTest(ClusterCase):
     def test_a_user_who_cannot_see_the_retention_must_confirm_old_lines(self) -> None:
         with ClosedCluster(nodes=1) as cluster:
             alice = cluster.user("alice")
-            cluster.run("topic", "create", "hers")
+            cluster.run("topic", "create", "hers", "--set", "retention.ms=1d")
             cluster.allow(alice, "--producer", "--topic", "hers")
-            words = ("produce", "hers", "--json", "--value", json.dumps(aged("old", 8)))
+            words = ("produce", "hers", "--json", "--value", json.dumps(aged("old", 2)))
             refused = cluster.run_as(alice, *words)
             self.assertEqual((refused.returncode, cluster.run("consume", "hers")), (5, ""))
             self.assertIn("needs the right describe-configs", refused.stderr)

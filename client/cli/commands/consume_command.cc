@@ -9,13 +9,13 @@
 #include "client/cli/commands/consume_in_group.h"
 #include "client/cli/commands/consume_in_queue.h"
 #include "client/cli/commands/consume_latest.h"
+#include "client/cli/commands/consume_ranges.h"
 #include "client/cli/input/start_position.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
 #include "client/cli/output/record_format.h"
 #include "client/cli/output/sentences.h"
 #include "client/cli/parser/values.h"
-#include "client/cli/stop_signal.h"
 #include "jangada/consumer.h"
 
 namespace jangada::client {
@@ -30,106 +30,25 @@ constexpr int64_t kLookForDeletedUs = 500'000;
 constexpr int64_t kLookForNewUs = 5'000'000;
 constexpr int64_t kAskForHolderMs = 5'000;
 
-using Kind = StartPosition::Kind;
-
-/// A count is waited for, as if following.
-bool StopsAtEnd(const ConsumeOptions& options) { return !options.follow && options.count == 0; }
-
-/// What follows a partition's number where that alone does not name it.
-std::string OfTopic(const ConsumeOptions& options, const std::string& topic) {
-  return options.topics.size() > 1 ? " of " + topic : "";
-}
-
-/// How a position is asked for, beside the two ends.
-OffsetQuery QueryOf(const TopicPartition& where, const StartPosition& position) {
-  if (position.kind != Kind::kTime) return {.where = where, .at = OffsetQuery::At::kEarliest};
-  return {.where = where, .at = OffsetQuery::At::kTimestamp, .timestamp_ms = position.time_ms};
-}
-
-/// A partition as it is when the command begins.
-struct Ends {
-  int64_t first = 0;
-  int64_t stable_end = 0;   // for this reader, which an open transaction may hold back
-  int64_t end = 0;          // the same, unless the reader waits for those transactions
-  int64_t records_end = 0;  // before the markers and aborted records that follow the last record
-  int64_t high_watermark = 0;
-};
-
-Ends EndsOf(const OffsetAnswer& earliest, const OffsetAnswer& latest,
-            const ConsumeOptions& options) {
-  if (IsolationOf(options) == Isolation::kReadUncommitted) {
-    return {earliest.offset, latest.offset, latest.offset, latest.offset, latest.offset};
-  }
-  // A read to the end has every record that was acknowledged before it.
-  const int64_t end = StopsAtEnd(options) ? latest.offset : latest.last_stable_offset;
-  return {earliest.offset, latest.last_stable_offset, end, std::min(end, latest.records_end_offset),
-          latest.offset};
-}
-
-/// Where `position` lies. `at_time`: what the partition answered, if it is a time.
-int64_t OffsetOf(const StartPosition& position, const Ends& ends, const OffsetAnswer& at_time) {
-  switch (position.kind) {
-    case Kind::kBeginning: return ends.first;
-    case Kind::kEnd: return ends.end;
-    case Kind::kOffset: return position.offset;
-    case Kind::kLast: return std::max(ends.first, ends.records_end - position.offset);
-    case Kind::kTime: return at_time.offset < 0 ? ends.end : std::min(at_time.offset, ends.end);
-  }
-  return ends.first;
-}
-
-Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPartition>& partitions,
-                              const StartPosition& from, const StartPosition& until,
-                              const ConsumeOptions& options) {
-  std::vector<OffsetQuery> both_ends;
-  std::vector<OffsetQuery> positions;
-  for (const TopicPartition& where : partitions) {
-    both_ends.push_back({.where = where, .at = OffsetQuery::At::kEarliest});
-    both_ends.push_back({.where = where, .at = OffsetQuery::At::kLatest});
-    positions.push_back(QueryOf(where, from));
-    positions.push_back(QueryOf(where, until));
-  }
-  // One after the other: a time after the last record means the end as it was before.
-  TRY_ASSIGN(const auto known, context.client.ListOffsets(both_ends, context.timeout_ms));
-  TRY_ASSIGN(const auto found, context.client.ListOffsets(positions, context.timeout_ms));
-  ReadRanges ranges;
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    const Ends ends = EndsOf(known[2 * i], known[2 * i + 1], options);
-    // A group that begins at the end must not skip the records of an open transaction.
-    const ReadRange range{
-        .start = from.kind == Kind::kEnd ? ends.stable_end : OffsetOf(from, ends, found[2 * i]),
-        .end = OffsetOf(until, ends, found[2 * i + 1])};
-    const bool is_found =
-        from.kind == Kind::kTime;  // perhaps behind an end that was asked for before
-    if (!is_found && (range.start < ends.first || range.start > ends.high_watermark)) {
-      return Error{ErrorCode::kOffsetOutOfRange,
-                   "partition " + std::to_string(partitions[i].partition) +
-                       OfTopic(options, partitions[i].topic) + " holds offsets " +
-                       std::to_string(ends.first) + " to " + std::to_string(ends.high_watermark) +
-                       "; " + std::to_string(range.start) +
-                       " is not among them; begin at one of them, or with --from beginning or end"};
-    }
-    ranges[partitions[i]] = range;
-  }
-  return ranges;
-}
-
 /// The loop of the command: polls, prints, and knows when it is done.
 class Printer {
  public:
   /// With `take`, that gets the records, and none is printed.
   Printer(const Context& context, const ConsumeOptions& options, RecordFormat format,
-          bool from_beginning, TakeRecord take = nullptr)
+          bool from_beginning, const StopSignal& stop, TakeRecord take = nullptr)
       : context_(context),
         options_(options),
         format_(std::move(format)),
         take_(std::move(take)),
         unresolved_(from_beginning ? Start::Earliest() : Start::Latest()),
+        keys_(options.keys.begin(), options.keys.end()),
+        stop_(stop),
         consumer_(context.client, {.out_of_range = from_beginning ? OutOfRangePolicy::kEarliest
                                                                   : OutOfRangePolicy::kFail,
                                    .isolation = IsolationOf(options),
                                    .warn_out_of_range = false}),
-        progress_({.progress = context.output.progress && (take_ || !StdoutIsTerminal())}) {}
+        shares_terminal_(!take_ && StdoutIsTerminal()),
+        progress_({.progress = context.output.progress && (!shares_terminal_ || !keys_.empty())}) {}
 
   Status Run(const ReadRanges& ranges) {
     for (const auto& [where, range] : ranges) {
@@ -217,6 +136,8 @@ class Printer {
     for (const Record& record : polled.records) {
       if (StopsAtEnd() && record.offset >= end->second) break;
       if (options_.count > 0 && printed_ >= options_.count) break;
+      ++read_;
+      if (!keys_.empty() && !(record.key && keys_.contains(*record.key))) continue;
       if (take_) {
         take_(polled.where, record);
       } else if (context_.output.json) {
@@ -227,8 +148,15 @@ class Printer {
       ++printed_;
     }
     quiet_since_us_ = NowUs();
-    if (progress_.Due()) progress_.Show(Grouped(printed_) + " records read");
-    return context_.output.PrintRaw(out);
+    if (shares_terminal_ && !out.empty()) progress_.Wipe();
+    TRY(context_.output.PrintRaw(out));
+    // The line would overwrite a record that ends without a newline.
+    if (shares_terminal_ && !out.empty()) is_in_line_ = !out.ends_with('\n');
+    if (progress_.Due() && !is_in_line_) {
+      progress_.Show(Grouped(read_) + " records read" +
+                     (keys_.empty() ? "" : ", " + Grouped(printed_) + " with the key"));
+    }
+    return {};
   }
 
   /// Reading from the beginning goes on behind what retention or a trim takes meanwhile.
@@ -349,12 +277,16 @@ class Printer {
   const RecordFormat format_;
   const TakeRecord take_;
   const Start unresolved_;
-  const StopSignal stop_;
+  const std::set<std::string> keys_;
+  const StopSignal& stop_;
   Consumer consumer_;
+  const bool shares_terminal_;  // the records and the progress
+  bool is_in_line_ = false;
   Progress progress_;
   std::map<TopicPartition, int64_t> ends_;  // partitions that are still read
   ReadRanges unread_;                       // what follows the last record that came
   Status unfinished_;                       // a topic was deleted before its end was read
+  int64_t read_ = 0;
   int64_t printed_ = 0;
   int64_t offsets_left_ = 0;          // before those ends, when no record came the last time
   int64_t quiet_since_us_ = NowUs();  // no record since; or when we looked last
@@ -375,6 +307,9 @@ Status CheckOptions(const Context& context, const ConsumeOptions& options) {
   }
   if (options.latest && IsolationOf(options) != Isolation::kReadCommitted) {
     return refuse("--latest reads committed records only; leave --isolation out");
+  }
+  if (!options.keys.empty() && !(options.group.empty() && options.queue.empty())) {
+    return refuse("--key excludes --group and --queue, which would skip the other keys for good");
   }
   if (options.incremental && options.group.empty()) return refuse("--incremental needs --group");
   if (!options.format.empty() && context.output.json) {
@@ -407,12 +342,14 @@ Status PrintRanges(const Context& context, const ConsumeOptions& options, const 
                    bool from_beginning) {
   TRY_ASSIGN(RecordFormat format,
              RecordFormat::Parse(options.format.empty() ? "%v\\n" : options.format));
-  return Printer(context, options, std::move(format), from_beginning).Run(ranges);
+  const StopSignal stop;
+  return Printer(context, options, std::move(format), from_beginning, stop).Run(ranges);
 }
 
 Status ReadRecords(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
-                   bool from_beginning, TakeRecord take) {
-  return Printer(context, options, RecordFormat(), from_beginning, std::move(take)).Run(ranges);
+                   bool from_beginning, const StopSignal& stop, TakeRecord take) {
+  return Printer(context, options, RecordFormat(), from_beginning, stop, std::move(take))
+      .Run(ranges);
 }
 
 std::string HeldBackText(const Context& context, const ConsumeOptions& options,
@@ -459,15 +396,12 @@ Status ConsumeCommand(const Context& context, ConsumeOptions options) {
              ParseStartPosition(options.until.empty() ? "end" : options.until));
   const bool is_endless = options.follow && options.count == 0;
   if (is_endless && !context.timeout_given && !AwaitCluster(context, options)) return {};
-  std::vector<TopicPartition> partitions;
-  for (const std::string& topic : options.topics) {
-    TRY_ASSIGN(const auto numbers, PartitionsOf(context, topic, options.partitions));
-    for (const int32_t number : numbers) partitions.push_back({topic, number});
-  }
+  TRY_ASSIGN(const auto partitions, PartitionsToRead(context, options));
   if (!options.queue.empty()) return PrintInQueue(context, options);
-  const bool from_beginning = from.kind == Kind::kBeginning;
+  const bool from_beginning = from.kind == StartPosition::Kind::kBeginning;
   ReadRanges ranges;
-  if (is_endless && options.group.empty() && (from_beginning || from.kind == Kind::kEnd)) {
+  if (is_endless && options.group.empty() &&
+      (from_beginning || from.kind == StartPosition::Kind::kEnd)) {
     // Each by itself, so that a partition without a leader holds up no other.
     for (const TopicPartition& where : partitions) ranges[where].start = ReadRange::kUnresolved;
   } else {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/cli/context.h"
+#include "client/cli/stop_signal.h"
 #include "jangada/record.h"
 
 namespace jangada::client {
@@ -23,6 +24,7 @@ struct ConsumeOptions {
   std::string from;                 // empty: the beginning
   std::string until;                // empty: the end, as it is at the start
   std::vector<int32_t> partitions;  // none: all
+  std::vector<std::string> keys;    // none: all records
   int64_t count = 0;                // 0: no limit
   bool follow = false;
   std::string format;     // empty: %v\n
@@ -64,6 +66,6 @@ Status PrintRanges(const Context& context, const ConsumeOptions& options, const 
 /// As PrintRanges, but hands each record to `take`.
 using TakeRecord = std::function<void(const TopicPartition&, const Record&)>;
 Status ReadRecords(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
-                   bool from_beginning, TakeRecord take);
+                   bool from_beginning, const StopSignal& stop, TakeRecord take);
 
 }  // namespace jangada::client

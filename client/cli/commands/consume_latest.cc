@@ -61,7 +61,7 @@ Status PrintTopic(const Context& context, const ConsumeOptions& options, ReadRan
       values.Add(where.partition, record);
     };
     for (ReadRanges unread = all; !unread.empty();) {
-      TRY(ReadRecords(context, options, unread, from_beginning, take));
+      TRY(ReadRecords(context, options, unread, from_beginning, StopSignal(), take));
       if (!options.until.empty()) break;
       TRY_ASSIGN(unread, ExtendToCleanPoints(context, topic, all));
     }

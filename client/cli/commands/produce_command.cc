@@ -225,11 +225,6 @@ Option PartitionerOption(std::string* name) {
           .one_of = {"murmur2_random", "consistent_random", "fnv1a_random"}};
 }
 
-Partitioner PartitionerByName(const std::string& name) {
-  if (name == "consistent_random") return Partitioner::kCrc32;
-  return name == "fnv1a_random" ? Partitioner::kFnv1a : Partitioner::kMurmur2;
-}
-
 Status CheckOptions(const ProduceOptions& options) {
   const int keys = (options.has_key ? 1 : 0) + (options.key_separator.empty() ? 0 : 1) +
                    (options.key_field > 0 ? 1 : 0);
@@ -373,7 +368,7 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   TRY_ASSIGN(const TopicView topic, FindTopic(context, options));
   const StopSignal stop;
   Outcome outcome(stop, options, context.output);
-  RecordSource records(options, topic, HeadersOf(header_map), input.fd(), stop, context.assume_yes);
+  RecordSource records(context, options, topic, HeadersOf(header_map), input.fd(), stop);
   if (options.at_offset >= 0) {
     return ProduceAtOffset(context, options, topic, {records, input.fd(), stop});
   }
@@ -437,7 +432,11 @@ Command ProduceRow() {
       .more =
           "An acknowledged record is synced to the disks of a majority of its partition's "
           "replicas. Records with one key go to one partition, by --partitioner, and "
-          "keep their order. Batches fit the topic's max.message.bytes; a record that is "
+          "keep their order. A tombstone for a compacted topic also goes to every other partition "
+          "that holds its key, unless its line or --partition names one, or --repartition is "
+          "given; "
+          "for that the topic is read once. Batches fit the topic's max.message.bytes; a record "
+          "that is "
           "larger is compressed. The first record that is refused, or not acknowledged within "
           "--timeout, ends "
           "the command, which names its line.",

@@ -7,6 +7,11 @@ namespace jangada::client {
 
 std::vector<std::string> CompressionNames() { return {"none", "gzip", "lz4", "zstd"}; }
 
+Partitioner PartitionerByName(const std::string& name) {
+  if (name == "consistent_random") return Partitioner::kCrc32;
+  return name == "fnv1a_random" ? Partitioner::kFnv1a : Partitioner::kMurmur2;
+}
+
 Result<Compression> CompressionByName(const std::string& name) {
   if (name == "none") return Compression::kNone;
   if (name == "gzip") return Compression::kGzip;

@@ -1,4 +1,5 @@
-// What `produce` and `bench produce` share: names of compressions, headers, an even pace.
+// What `produce` and `bench produce` share: names of compressions and partitioners, headers, an
+// even pace.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,7 @@ inline constexpr int64_t kFlushGraceMs = 5000;
 std::vector<std::string> CompressionNames();
 /// kInvalidArgument.
 Result<Compression> CompressionByName(const std::string& name);
+Partitioner PartitionerByName(const std::string& name);
 
 std::vector<RecordHeader> HeadersOf(const std::map<std::string, std::string>& headers);
 

@@ -1,13 +1,13 @@
 // jangada queue dead: lists a queue's dead records.
 #include <algorithm>
 #include <iostream>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/cut_text.h"
+#include "base/text.h"
 #include "client/cli/commands/queue_command.h"
 #include "client/cli/commands/queue_orders.h"
 #include "client/cli/context.h"
@@ -19,10 +19,13 @@ namespace jangada::client {
 namespace {
 
 constexpr size_t kShownDeadBytes = 100;
+/// A search holds so many whole records at a time.
+constexpr size_t kSearchedAtOnce = 200;
 
 struct QueueDeadOptions : QueueOrderOptions {
   int64_t from = 0;
   int64_t count = 100;
+  std::vector<std::string> keys;  // none: all records
 };
 
 std::string DeadTable(const std::vector<DeadJob>& jobs, bool color) {
@@ -49,6 +52,30 @@ std::string DeadJson(const std::string& queue, const std::vector<DeadJob>& jobs,
   return json::Document({{"queue", queue}, {"records", records}, {"has_more", has_more}});
 }
 
+/// A record that cannot be read may have the key.
+bool IsWanted(const QueueDeadOptions& options, const DeadJob& job) {
+  return options.keys.empty() || !job.unreadable.empty() ||
+         std::ranges::count(options.keys, job.record.key) > 0;
+}
+
+/// Adds those of one partition, until `jobs` has `most`.
+Status AddDead(const Context& context, const QueueDeadOptions& options, const TopicPartition& where,
+               size_t most, std::vector<DeadJob>& jobs) {
+  const QueueCalls calls{context.client, context.timeout_ms};
+  Progress progress(context.output);
+  for (int64_t from = options.from; jobs.size() < most;) {
+    const size_t asked = options.keys.empty() ? most - jobs.size() : kSearchedAtOnce;
+    TRY_ASSIGN(std::vector<DeadJob> some, calls.ListDead(options.queue, where, from, asked));
+    for (DeadJob& job : some) {
+      from = job.record.offset + 1;
+      if (jobs.size() < most && IsWanted(options, job)) jobs.push_back(std::move(job));
+    }
+    if (some.size() < asked) break;
+    if (progress.Due()) progress.Show("searching " + Shown(where) + " at offset " + Grouped(from));
+  }
+  return {};
+}
+
 Status ListDead(const Context& context, const QueueDeadOptions& options) {
   const QueueCalls calls{context.client, context.timeout_ms};
   TRY_ASSIGN(const v1::DescribeQueueResponse queue, calls.Describe(options.queue));
@@ -62,11 +89,8 @@ Status ListDead(const Context& context, const QueueDeadOptions& options) {
   const auto most = static_cast<size_t>(options.count);
   std::vector<DeadJob> jobs;  // one more than is shown tells that there are more
   for (const v1::QueueBacklog& one : queue.partitions()) {
-    if (one.dead() == 0 || !is_named(one) || jobs.size() > most) continue;
-    TRY_ASSIGN(std::vector<DeadJob> some,
-               calls.ListDead(options.queue, {one.topic(), one.partition()}, options.from,
-                              most + 1 - jobs.size()));
-    std::ranges::move(some, std::back_inserter(jobs));
+    if (one.dead() == 0 || !is_named(one)) continue;
+    TRY(AddDead(context, options, {one.topic(), one.partition()}, most + 1, jobs));
   }
   const bool has_more = jobs.size() > most;
   if (has_more) jobs.pop_back();
@@ -93,6 +117,11 @@ Command QueueDeadRow() {
               "them whole.",
           .arguments = {QueueArgument(&options->queue), OrderTopicsArgument(&options->topics)},
           .options = {PartitionOption(&options->partitions),
+                      {.names = "-k,--key",
+                       .value = "K",
+                       .target = &options->keys,
+                       .help = "Only the records with this key, and those that cannot be read; may "
+                               "be repeated"},
                       {.names = "--from",
                        .value = "OFFSET",
                        .target = &options->from,

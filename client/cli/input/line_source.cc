@@ -43,6 +43,7 @@ Result<bool> LineSource::Fill() {
     if (!stop_.WaitReadable(fd_)) return false;
     const ssize_t got = read(fd_, chunk.data(), chunk.size());
     if (got > 0) {
+      ++reads_;
       buffer_.append(chunk.data(), static_cast<size_t>(got));
       return true;
     }

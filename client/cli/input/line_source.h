@@ -24,6 +24,8 @@ class LineSource {
   /// it is not empty. kIoError if the file can't be read; kInvalidArgument, before the first line,
   /// if its lines could only be cut wrongly.
   Result<std::optional<std::string>> Next();
+  /// Grows whenever more input has arrived.
+  int64_t reads() const { return reads_; }
 
  private:
   Result<std::optional<std::string>> NextRaw();
@@ -38,6 +40,7 @@ class LineSource {
   size_t taken_ = 0;     // of buffer_
   size_t searched_ = 0;  // no newline before this
   bool ended_ = false;
+  int64_t reads_ = 0;
 };
 
 }  // namespace jangada::client

@@ -19,6 +19,9 @@ constexpr int64_t kDefaultMaxMessageBytes = 1'048'588;
 /// A request of 16 MiB has room for so much beside its names and numbers.
 constexpr size_t kLargestBatchBytes = (16 << 20) - (4 << 10);
 
+/// Of a topic whose settings are hidden.
+constexpr int64_t kShortestAssumedRetentionMs = 60'000;
+
 std::string SettingOf(const TopicView& topic, const std::string& key) {
   const auto found = topic.configs.find(key);
   return found == topic.configs.end() ? "" : found->second;
@@ -60,16 +63,17 @@ size_t MaxBatchBytes(const TopicView& topic) {
   return std::min(static_cast<size_t>(limit), kLargestBatchBytes);
 }
 
-RecordSource::RecordSource(const ProduceOptions& options, const TopicView& topic,
-                           std::vector<RecordHeader> headers, int fd, const StopSignal& stop,
-                           bool assume_yes)
+RecordSource::RecordSource(const Context& context, const ProduceOptions& options,
+                           const TopicView& topic, std::vector<RecordHeader> headers, int fd,
+                           const StopSignal& stop)
     : options_(options),
       topic_(topic),
       headers_(std::move(headers)),
       max_batch_bytes_(MaxBatchBytes(topic)),
       retention_ms_(RetentionOfTimestampsMs(topic)),
-      assume_yes_(assume_yes),
-      lines_(fd, stop, options.raw ? LineSource::Form::kRaw : LineSource::Form::kText) {}
+      assume_yes_(context.assume_yes),
+      lines_(fd, stop, options.raw ? LineSource::Form::kRaw : LineSource::Form::kText),
+      tombstones_(context, options, topic, stop) {}
 
 Result<std::optional<std::string>> RecordSource::NextLine() {
   const auto index = static_cast<size_t>(line_number_++);
@@ -93,6 +97,20 @@ Result<std::optional<std::string>> RecordSource::NextLineOfFile() {
 }
 
 Result<std::optional<PlacedRecord>> RecordSource::Next() {
+  if (copies_.empty()) {
+    Result<std::optional<PlacedRecord>> next = NextOfInput();
+    if (!next.ok() || !*next) return next;
+    const Result<std::set<int32_t>> places = tombstones_.PlacesOf(**next, lines_.reads());
+    if (!places.ok()) return AtThisLine(places.error());
+    if (places->empty()) return next;
+    for (const int32_t partition : *places) copies_.push_back({(*next)->record, partition});
+  }
+  PlacedRecord copy = std::move(copies_.back());
+  copies_.pop_back();
+  return std::optional(std::move(copy));
+}
+
+Result<std::optional<PlacedRecord>> RecordSource::NextOfInput() {
   for (;;) {
     TRY_ASSIGN(std::optional<std::string> line, NextLine());
     if (!line) return std::optional<PlacedRecord>();
@@ -118,10 +136,9 @@ Error RecordSource::Expired(const Record& record) const {
               " --set retention.ms=-1`, or leave such lines out with --skip-expired"};
 }
 
-/// All that is known then is the default retention.
 Status RecordSource::CheckAgainstHiddenRetention(const Record& record) const {
   if (!topic_.configs_hidden || assume_yes_ || record.timestamp_ms <= 0 ||
-      !IsOlderThan(record.timestamp_ms, RetentionOf({}).ms)) {
+      !IsOlderThan(record.timestamp_ms, kShortestAssumedRetentionMs)) {
     return {};
   }
   return Error{ErrorCode::kFailedPrecondition,

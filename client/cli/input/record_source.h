@@ -10,6 +10,7 @@
 #include "client/cli/commands/produce_command.h"
 #include "client/cli/input/json_records.h"
 #include "client/cli/input/line_source.h"
+#include "client/cli/input/tombstone_places.h"
 
 namespace jangada::client {
 
@@ -18,13 +19,13 @@ size_t MaxBatchBytes(const TopicView& topic);
 
 class RecordSource {
  public:
-  /// `options`, `topic` and `stop` outlive it. `headers` are added to every record. `assume_yes`:
-  /// old records are sent even if the topic's retention is hidden from the caller.
-  RecordSource(const ProduceOptions& options, const TopicView& topic,
-               std::vector<RecordHeader> headers, int fd, const StopSignal& stop, bool assume_yes);
+  /// The references outlive it. `headers` are added to every record.
+  RecordSource(const Context& context, const ProduceOptions& options, const TopicView& topic,
+               std::vector<RecordHeader> headers, int fd, const StopSignal& stop);
 
   /// nullopt at the end, or when a stop was asked for. The error of a line that is wrong, or too
-  /// large or too old for the topic, names it.
+  /// large or too old for the topic, names it. A tombstone may come once for each of several
+  /// partitions.
   Result<std::optional<PlacedRecord>> Next();
 
   /// Of the last record, counted from 1.
@@ -35,6 +36,7 @@ class RecordSource {
   void PrintWarnings() const;
 
  private:
+  Result<std::optional<PlacedRecord>> NextOfInput();
   bool IsExpired(const Record& record) const;
   Error Expired(const Record& record) const;
   Status CheckAgainstHiddenRetention(const Record& record) const;
@@ -49,8 +51,10 @@ class RecordSource {
   const std::vector<RecordHeader> headers_;
   const size_t max_batch_bytes_;
   const int64_t retention_ms_;  // of the records' own timestamps; -1: no limit is known
-  const bool assume_yes_;
+  const bool assume_yes_;       // old records are sent even if the topic's retention is hidden
   LineSource lines_;
+  TombstonePlaces tombstones_;
+  std::vector<PlacedRecord> copies_;  // of the last line's tombstone
   std::optional<Result<std::optional<std::string>>>
       line_ahead_;  // read to see if another is the last
   int64_t line_number_ = 0;
