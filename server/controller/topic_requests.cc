@@ -315,8 +315,10 @@ Result<record::Body> ControllerLeader::Plan(const request::StartCompaction& requ
   }
   if (!CleanupPolicyOf(topic->configs).compacts) {
     return NotNow("the cleanup.policy of '" + topic->name +
-                  "' does not include compact; set it with `jangada topic alter " + topic->name +
-                  " --set cleanup.policy=compact`");
+                  "' does not include compact. Compaction keeps only the last record of each key, "
+                  "so it destroys a history such as a ledger; if the topic is none, run `jangada "
+                  "topic alter " +
+                  topic->name + " --set cleanup.policy=compact`");
   }
   return record::Body(record::StartCompaction{topic->name, topic->id});
 }

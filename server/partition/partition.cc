@@ -250,8 +250,10 @@ void Partition::Compact(Callback<Result<int64_t>> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
   if (core_.is_restoring()) return done(BeingRestored());
   if (compactor_ == nullptr) {
-    return done(Error{ErrorCode::kFailedPrecondition,
-                      "the topic is not compacted; set cleanup.policy=compact first"});
+    return done(
+        Error{ErrorCode::kFailedPrecondition,
+              "the topic is not compacted. If only the last record of each key matters, set "
+              "cleanup.policy=compact; that would destroy a history such as a ledger"});
   }
   compactor_->CompactNow(std::move(done));
 }

@@ -1,6 +1,9 @@
 """The programs of docs/develop/recipes.md do what the page says."""
 
+import json
+import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -9,7 +12,7 @@ import unittest
 import jangada
 
 from tests.docs.shown_commands import ROOT
-from tests.fixture.local_cluster import Cluster, wait_until
+from tests.fixture.local_cluster import BIN, Cluster, wait_until
 
 EXAMPLES = ROOT / "docs" / "examples" / "python"
 SETTINGS = ["shards=1", "groups.partitions=1", "transactions.partitions=1", "groups.initial_rebalance_delay_ms=0"]
@@ -18,7 +21,8 @@ PATIENCE = 120  # seconds; only a failure takes so long
 
 class RecipesTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.nodes = self.enterContext(Cluster(nodes=1, settings=SETTINGS)).addresses()
+        self.cluster = self.enterContext(Cluster(nodes=1, settings=SETTINGS))
+        self.nodes = self.cluster.addresses()
         self.client = self.enterContext(jangada.Client(self.nodes, timeout=PATIENCE))
 
     def read(self, topic: str, count: int) -> list[jangada.Record]:
@@ -51,3 +55,65 @@ class RecipesTest(unittest.TestCase):
             self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual([(dict(record.headers)["event-id"], record.value) for record in self.read("orders", 3)],
                          [(b"1", b"apples"), (b"2", b"pears"), (b"3", b"figs")])
+
+    def pay(self, customer: str, event_id: int, cents: int) -> None:
+        self.client.produce("payments", json.dumps({"cents": cents}), key=customer,
+                            headers={"event-id": str(event_id), "traceparent": f"trace-{event_id}"})
+
+    def start_balance_worker(self) -> subprocess.Popen[bytes]:
+        worker = self.enterContext(subprocess.Popen([sys.executable, EXAMPLES / "balance_worker.py", self.nodes, "a"]))
+        self.addCleanup(worker.kill)
+        return worker
+
+    def test_the_processor_restores_its_state_behind_an_open_transaction_and_drops_duplicates(self) -> None:
+        self.client.create_topic("payments")
+        self.client.create_topic("accounts", configs={"cleanup.policy": "compact"})
+        self.pay("alice", 1, 5)
+        first = self.start_balance_worker()
+        self.read("accounts", 1)
+        with jangada.Producer(self.client, transactional_id="former-owner") as former, former.transaction():
+            former.send("accounts", json.dumps({"cents": 100, "event_id": 2}), key="bob").result()
+            first.kill()
+            first.wait()
+            for payment in (("alice", 1, 5), ("bob", 2, 100), ("bob", 3, 20), ("alice", 4, 7)):
+                self.pay(*payment)
+            self.start_balance_worker()
+            wait_until(lambda: self.cluster.metric('jangada_grpc_open_calls(?=.*method="(Fetch|Consume)")') >= 2,
+                       PATIENCE, "the worker to wait in both topics", 0.1)
+        self.assertEqual([(record.key, json.loads(record.value)["cents"], dict(record.headers).get("traceparent"))
+                          for record in self.read("accounts", 4)],
+                         [(b"alice", 5, b"trace-1"), (b"bob", 100, None), (b"bob", 120, b"trace-3"),
+                          (b"alice", 12, b"trace-4")])
+
+    def shell(self, page: str, heading: str) -> None:
+        """Runs the first `sh` block below that heading."""
+        block = re.search(rf"(?s)# {heading}\n.*?```sh\n(.*?)```", (ROOT / "docs" / page).read_text())[1]
+        subprocess.run(["bash", "-e", "-c", block], check=True, timeout=PATIENCE, stdin=subprocess.DEVNULL,
+                       env=dict(os.environ, JANGADA_BOOTSTRAP=self.nodes, PATH=f"{BIN}:{os.environ['PATH']}"))
+
+    def test_a_copy_with_more_partitions_keeps_each_key_in_order_and_in_the_partition_of_its_producers(self) -> None:
+        self.client.create_topic("payments", partitions=3)
+        self.client.produce_many("payments", [jangada.Message(str(n), key=str(n % 20)) for n in range(200)])
+        self.shell("develop/recipes.md", "More partitions for a topic with keys")
+        self.assertEqual(self.client.committed("balances", "payments.v2"), self.client.end_offsets("payments.v2"))
+        self.client.produce_many("payments.v2", [jangada.Message(str(200 + n), key=str(n)) for n in range(20)])
+        records = list(self.client.consume("payments.v2"))
+        for key in range(20):
+            of_key = [record for record in records if record.key == b"%d" % key]
+            self.assertEqual([int(record.value) for record in of_key], list(range(key, 220, 20)))
+            self.assertEqual(len({record.partition for record in of_key}), 1)
+
+    def test_a_customer_whose_secret_is_deleted_is_gone_from_the_ledger(self) -> None:
+        def ledger(*words: str) -> str:
+            return subprocess.check_output([sys.executable, EXAMPLES / "ledger_worker.py", self.nodes, *words],
+                                           text=True, timeout=PATIENCE)
+
+        self.client.create_topic("ledger")
+        self.client.create_topic("secrets", configs={"cleanup.policy": "compact"})
+        for customer in ("17", "18"):
+            ledger("sign-up", customer)
+            ledger("write", customer, f"paid by {customer}")
+        self.assertEqual(ledger("read"), "paid by 17\npaid by 18\n")
+        self.client.produce("secrets", None, key="18")
+        self.assertEqual(ledger("read"), "paid by 17\n")
+        self.assertFalse([record for record in self.read("ledger", 2) if b"paid by" in record.value])
