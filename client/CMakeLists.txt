@@ -105,6 +105,12 @@ jangada_library(jangada_cli_mirror COLD
   PUBLIC jangada_cli jangada_mirror
   PRIVATE nlohmann_json::nlohmann_json
   PRECOMPILED jangada_grpc_headers)
+jangada_library(jangada_cli_apply COLD
+  SOURCES cli/apply/apply_command.cc cli/apply/cluster_state.cc cli/apply/export.cc cli/apply/manifest.cc cli/apply/plan.cc
+    cli/apply/yaml_fields.cc
+  PUBLIC jangada_cli
+  PRIVATE jangada_cluster jangada_proto nlohmann_json::nlohmann_json yaml-cpp
+  PRECOMPILED jangada_grpc_headers)
 jangada_library(jangada_cli_cert COLD
   SOURCES cli/cert/authority.cc cli/commands/cert_command.cc cli/cert/folder.cc
   PUBLIC jangada_cli jangada_x509
@@ -115,5 +121,5 @@ jangada_library(jangada_cli_dev COLD
   PUBLIC jangada_cli
   PRIVATE jangada_cli_cert Boost::headers nlohmann_json::nlohmann_json)
 add_executable(jangada cli/main.cc)
-target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert jangada_cli_dev jangada_cli_mirror jangada_abseil gRPC::grpc++ ${JANGADA_ALLOCATOR})
+target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_apply jangada_cli_cert jangada_cli_dev jangada_cli_mirror jangada_abseil gRPC::grpc++ ${JANGADA_ALLOCATOR})
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)

@@ -83,6 +83,11 @@ mirror:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 1Gi}
 
+# A Job that runs `jangada apply`: docs/operate/kubernetes.md#topics-and-acls-from-a-file.
+apply:
+  file: ""  # the file's text, as from --set-file apply.file=cluster.yaml
+  confirm: ""  # the SHA-256 of a file whose changes need --yes; it confirms no other file
+
 # A new pod joins, and a pod with an empty volume is refilled, without a command.
 admitNewNodes: true
 replaceLostDisks: true

@@ -12,7 +12,7 @@ jangada_test(client_tests
     queues/delivery_ledger_test.cc refusal_test.cc routing/metadata_backoff_test.cc rpc/token_cache_test.cc
     throttled_producer_test.cc tls_exit_test.cc tokens/token_keeper_test.cc tokens/token_source_test.cc
     transactional_producer_test.cc wire/produce_request_test.cc wire/send_window_test.cc ../server/grpc/cutting_proxy.cc
-  LIBS jangada_cli jangada_cli_dev jangada_client jangada_diagnosis jangada_grpc jangada_log jangada_memory_cluster
+  LIBS jangada_cli jangada_cli_apply jangada_cli_dev jangada_client jangada_diagnosis jangada_grpc jangada_log jangada_memory_cluster
     jangada_mirror jangada_proto jangada_quotas jangada_security OpenSSL::SSL
   PRECOMPILED jangada_grpc_test_headers
   SLOW Client*Test.* ConsumerAssignmentTest.* StreamCommandsTest.* ThrottledProducerTest.* TransactionTest.*)

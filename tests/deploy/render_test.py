@@ -13,7 +13,8 @@ from tests.deploy.support import CHART, EVERYTHING, OPEN, render
 from tests.packages.support import ROOT, run
 
 VARIANTS = [OPEN, EVERYTHING, {"tls": {"secret": "tls"}, "external": {"type": "NodePort", "host": "192.0.2.1"}},
-            {**OPEN, "replicas": 1, "console": {"passwordSecret": "console"}, "podSecurityContext": None}]
+            {**OPEN, "replicas": 1, "console": {"passwordSecret": "console"}, "podSecurityContext": None},
+            {**EVERYTHING, "apply": {"file": "topics:\n  events:\n"}}]
 OF_OPERATORS = {"Certificate", "ServiceMonitor", "PrometheusRule"}  # Kubernetes has no schema of them
 
 

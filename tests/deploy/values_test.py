@@ -1,5 +1,6 @@
 """What the chart makes of its values as people write them: in a file, with --set, in a chart that depends on it."""
 
+import hashlib
 import json
 import re
 import shutil
@@ -110,6 +111,24 @@ class ValuesTest(unittest.TestCase):
         command = pod(render({**OPEN, "mirror": {"sourceSecret": "kafka", "exclude": "canary", "groups": ""}}),
                       "Deployment")["containers"][0]["command"]
         self.assertEqual((command[2], *command[-2:]), ("mirror", "--exclude=canary", "--groups="))
+
+    def test_each_file_to_apply_gets_a_job_and_only_the_confirmed_one_gets_yes(self) -> None:
+        first, second = "topics:\n  events: {partitions: 3}  # <ü>\n", "topics:\n  events: {partitions: 6}\n"
+        confirm = hashlib.sha256(first.encode()).hexdigest()
+        jobs = set()
+        for file, values, tls, yes in ((first, OPEN, [], ["--yes"]), (second, OPEN, [], []),
+                                       (second, {"tls": {"secret": "tls"}}, ["--tls-dir=/etc/jangada-tls"], [])):
+            objects = render({**values, "apply": {"file": file, "confirm": confirm},
+                              "networkPolicy": {"enabled": True}})
+            ((name, job),) = ((name, one["spec"]["template"]) for (kind, name), one in objects.items() if kind == "Job")
+            jobs.add(name)
+            self.assertEqual(job["spec"]["containers"][0]["command"][2:],
+                             [*tls, "--timeout=10m", "apply", "/etc/jangada-apply/cluster.yaml", *yes])
+            mounted = job["spec"]["volumes"][0]["configMap"]["name"]
+            self.assertEqual(objects["ConfigMap", mounted]["data"], {"cluster.yaml": file})
+            rule = {"ports": [{"port": 7092}], "from": [{"podSelector": {"matchLabels": job["metadata"]["labels"]}}]}
+            self.assertIn(rule, objects["NetworkPolicy", "jangada"]["spec"]["ingress"])
+        self.assertEqual(len(jobs), 3)
 
     def test_the_first_user_stays_a_super_user(self) -> None:
         for given, expected in [("User:ops", "User:admin;User:ops"), (["User:a", "User:b"], "User:admin;User:a;User:b"),

@@ -7,6 +7,7 @@ The tests of one class share a cluster; each makes topics of its own.
 import unittest
 
 from tests.fixture.features import MISSING
+from tests.integration.cli_apply import ApplyOnThreeNodesTest, ApplyTest, ApplyWithRightsTest
 from tests.integration.cli_backup import BackupCommandsTest
 from tests.integration.cli_cluster_wide import ClusterWideCommandsTest
 from tests.integration.cli_dev import DevCommandTest

@@ -69,7 +69,7 @@ WALLS = {
                  "server/security/crypto.cc", "server/security/oidc/cjose_key.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc",
                  "client/cli/login/pkce.cc", "storage/objects/s3_signer.cc", "client/mirror/source/key_stores.cc", "client/mirror/source/socket.cc"],
     "absl/": [COMPAT, "base/base64.cc", "base/dates.cc", "base/text.cc", "base/text_file.cc", "server/node/process/monotonic_waits"],
-    "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
+    "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc", "client/cli/apply/"],
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],
     "nlohmann/": ["base/oauth.cc", "storage/objects/s3_documents.cc", "client/", "server/"],

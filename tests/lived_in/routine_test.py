@@ -54,6 +54,12 @@ class RoutineTest(ProcedureCase):
         cluster.do("group", "delete", "shop.passing")
         self.assertNotIn("shop.passing", cluster.do("group", "list"))
 
+    def test_export_the_cluster_and_apply_the_file(self):
+        file = self.cluster.folder / "cluster.yaml"
+        file.write_text(self.cluster.do("apply", "--export"))
+        self.assertIn(f"  {ORDERS}:\n", file.read_text())
+        self.assertEqual(self.cluster.json("apply", str(file))["changes"], [])
+
     def test_abort_open_transactions(self):
         for holder in self.cluster.feature(OpenTransactions).holders:
             self.assertIn(holder.transactional_id, self.cluster.do("transaction", "list"))

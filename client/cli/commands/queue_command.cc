@@ -47,11 +47,6 @@ struct QueueChangeOptions {
   std::vector<std::string> reset;
 };
 
-struct QueueSettingChanges {
-  std::map<std::string, std::string> set;
-  std::vector<std::string> reset;
-};
-
 Result<QueueSettingChanges> ParseQueueSettings(const QueueChangeOptions& options) {
   QueueSettingChanges changes{.set = {}, .reset = options.reset};
   TRY_ASSIGN(changes.set, ParseTopicSettings(options.set));
@@ -67,30 +62,6 @@ Result<QueueSettingChanges> ParseQueueSettings(const QueueChangeOptions& options
       return Invalid("a setting must be UTF-8");
   }
   return changes;
-}
-
-/// Letters that an operator asks for have their records in them, unless the queue says otherwise.
-void CopyDeadRecords(const v1::DescribeQueueResponse& queue, QueueSettingChanges& changes) {
-  const bool is_set = std::ranges::any_of(queue.settings(), [](const auto& setting) {
-    return setting.name() == kCopyRecordKey && !setting.is_default();
-  });
-  if (is_set || std::ranges::count(changes.reset, kCopyRecordKey) > 0) return;
-  changes.set.emplace(kCopyRecordKey, "true");
-}
-
-Status ChangeQueueSettings(const QueueCalls& calls, const std::string& queue,
-                           const QueueSettingChanges& changes) {
-  v1::AlterQueueRequest request;
-  request.set_queue(queue);
-  for (const std::string& key : changes.reset) request.add_unset(key);
-  for (const auto& [key, value] : changes.set) {
-    if (key != kDeadLettersKey) {
-      (*request.mutable_set())[key] = value;
-    } else {
-      value.empty() ? request.add_unset(key) : request.set_dead_letter_topic(value);
-    }
-  }
-  return calls.Alter(request);
 }
 
 Result<v1::CreateQueueRequest> CreationOf(const QueueChangeOptions& options) {
@@ -334,6 +305,29 @@ Command QueueDeleteRow() {
 }
 
 }  // namespace
+
+void CopyDeadRecords(const v1::DescribeQueueResponse& queue, QueueSettingChanges& changes) {
+  const bool is_set = std::ranges::any_of(queue.settings(), [](const auto& setting) {
+    return setting.name() == kCopyRecordKey && !setting.is_default();
+  });
+  if (is_set || std::ranges::count(changes.reset, kCopyRecordKey) > 0) return;
+  changes.set.emplace(kCopyRecordKey, "true");
+}
+
+Status ChangeQueueSettings(const QueueCalls& calls, const std::string& queue,
+                           const QueueSettingChanges& changes) {
+  v1::AlterQueueRequest request;
+  request.set_queue(queue);
+  for (const std::string& key : changes.reset) request.add_unset(key);
+  for (const auto& [key, value] : changes.set) {
+    if (key != kDeadLettersKey) {
+      (*request.mutable_set())[key] = value;
+    } else {
+      value.empty() ? request.add_unset(key) : request.set_dead_letter_topic(value);
+    }
+  }
+  return calls.Alter(request);
+}
 
 Option QueueArgument(std::string* queue) {
   return {.names = "QUEUE",

@@ -1,8 +1,10 @@
 // jangada queue in the table of commands, and what its rows share.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "client/cli/parser/command.h"
 
@@ -18,6 +20,20 @@ Command QueueResetRow();
 Command QueueDeadRow();
 Command QueueRedriveRow();
 Command QueueDiscardRow();
+
+struct QueueCalls;
+
+struct QueueSettingChanges {
+  std::map<std::string, std::string> set;
+  std::vector<std::string> reset;
+};
+
+/// Letters that an operator asks for have their records in them, unless the queue says otherwise.
+void CopyDeadRecords(const v1::DescribeQueueResponse& queue, QueueSettingChanges& changes);
+
+/// All of them or none; the queue need not exist yet.
+Status ChangeQueueSettings(const QueueCalls& calls, const std::string& queue,
+                           const QueueSettingChanges& changes);
 
 Option QueueArgument(std::string* queue);
 

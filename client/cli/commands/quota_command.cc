@@ -1,4 +1,6 @@
 // jangada quota set | delete | list
+#include "client/cli/commands/quota_command.h"
+
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -19,16 +21,6 @@ constexpr const char* kQuotasShape = R"({"quotas": [
    "produce_bytes_per_second": "integer|null", "fetch_bytes_per_second": "integer|null"}]})";
 
 constexpr const char* kDefaultName = "<default>";  // as tables show it
-
-struct QuotaArguments {
-  std::string user;
-  std::string client_id;
-  bool default_user = false;
-  bool default_client = false;
-  std::string produce;  // of `set`
-  std::string fetch;
-  std::string only;  // of `delete`
-};
 
 QuotaCalls QuotasOf(const Context& context) { return {context.client, context.timeout_ms}; }
 
@@ -70,27 +62,6 @@ Result<std::optional<int64_t>> RateOf(std::string_view text, const std::string& 
                       "`jangada quota delete` removes a quota");
 }
 
-/// "user alice with each client id"
-std::string WhomText(const QuotaView& quota) {
-  const auto part = [](const std::string& kind, const std::string& name) {
-    return name.empty() ? "each " + kind : kind + " " + Printable(name);
-  };
-  std::vector<std::string> parts;
-  if (quota.user) parts.push_back(part("user", *quota.user));
-  if (quota.client_id) parts.push_back(part("client id", *quota.client_id));
-  return Joined(parts, " with ");
-}
-
-/// Exact, and as --produce takes it; empty: there is no quota.
-std::string RateText(const std::optional<int64_t>& rate) {
-  if (!rate) return "";
-  for (const char* unit : {"GB", "GiB", "MB", "MiB", "kB", "KiB"}) {
-    const int64_t size = ParseBytes(std::string("1") + unit).value_or(1);
-    if (*rate % size == 0) return std::to_string(*rate / size) + unit + "/s";
-  }
-  return std::to_string(*rate) + "B/s";
-}
-
 std::string QuotasJson(const std::vector<QuotaView>& quotas) {
   using Json = nlohmann::ordered_json;
   const auto or_null = [](const auto& value) { return value ? Json(*value) : Json(); };
@@ -105,16 +76,10 @@ std::string QuotasJson(const std::vector<QuotaView>& quotas) {
 }
 
 Status SetQuota(const Context& context, const QuotaArguments& given) {
-  TRY_ASSIGN(QuotaView change, EntityOf(given));
-  if (change.user == kDefaultName || change.client_id == kDefaultName) {
-    return QuotaMistake("for the default, give --default-user or --default-client");
-  }
-  TRY_ASSIGN(change.produce, RateOf(given.produce, "--produce"));
-  TRY_ASSIGN(change.fetch, RateOf(given.fetch, "--fetch"));
+  TRY_ASSIGN(const QuotaView change, QuotaOf(given));
   std::vector<std::string> rights;
   if (change.produce) rights.push_back("produce " + RateText(change.produce));
   if (change.fetch) rights.push_back("fetch " + RateText(change.fetch));
-  if (rights.empty()) return QuotaMistake("give --produce, --fetch or both, such as --produce 5MB");
   TRY(QuotasOf(context).Alter(change));
   return Answer(context, QuotasJson({change}),
                 WhomText(change) + " may " + Joined(rights, " and ") + " at each node");
@@ -237,6 +202,36 @@ Command ListQuotasRow() {
 }
 
 }  // namespace
+
+Result<QuotaView> QuotaOf(const QuotaArguments& given) {
+  TRY_ASSIGN(QuotaView change, EntityOf(given));
+  if (change.user == kDefaultName || change.client_id == kDefaultName) {
+    return QuotaMistake("for the default, give --default-user or --default-client");
+  }
+  TRY_ASSIGN(change.produce, RateOf(given.produce, "--produce"));
+  TRY_ASSIGN(change.fetch, RateOf(given.fetch, "--fetch"));
+  if (change.produce || change.fetch) return change;
+  return QuotaMistake("give --produce, --fetch or both, such as --produce 5MB");
+}
+
+std::string WhomText(const QuotaView& quota) {
+  const auto part = [](const std::string& kind, const std::string& name) {
+    return name.empty() ? "each " + kind : kind + " " + Printable(name);
+  };
+  std::vector<std::string> parts;
+  if (quota.user) parts.push_back(part("user", *quota.user));
+  if (quota.client_id) parts.push_back(part("client id", *quota.client_id));
+  return Joined(parts, " with ");
+}
+
+std::string RateText(const std::optional<int64_t>& rate) {
+  if (!rate) return "";
+  for (const char* unit : {"GB", "GiB", "MB", "MiB", "kB", "KiB"}) {
+    const int64_t size = ParseBytes(std::string("1") + unit).value_or(1);
+    if (*rate % size == 0) return std::to_string(*rate / size) + unit + "/s";
+  }
+  return std::to_string(*rate) + "B/s";
+}
 
 Command QuotaCommands() {
   return {

@@ -41,6 +41,7 @@ std::vector<ExitCodeRow> ExitCodes() {
       {"3", "not found", "no such topic, partition, node or profile"},
       {"4", "unavailable", "no node answered in time; a change may still have been applied"},
       {"5", "refused", "not allowed, already exists, out of range, too large, or not possible now"},
+      {"6", "drift", "`apply --dry-run` found that the cluster differs from the file"},
       {"130", "interrupted", "ended by SIGINT before it was done (143: SIGTERM, 129: SIGHUP)"},
   };
 }

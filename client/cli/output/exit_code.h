@@ -15,6 +15,7 @@ inline constexpr int kExitUsage = 2;
 inline constexpr int kExitNotFound = 3;
 inline constexpr int kExitUnavailable = 4;
 inline constexpr int kExitRefused = 5;
+inline constexpr int kExitDrift = 6;
 /// And the signal's number: 130 after SIGINT, 143 after SIGTERM, as shells have it.
 inline constexpr int kExitSignal = 128;
 

@@ -26,6 +26,14 @@ spec:
               {{- include "jangada.labels" . | nindent 14 }}
               app.kubernetes.io/component: first-user
     {{- end }}
+    {{- if (.Values.apply).file }}
+    - ports: [{port: {{ $ports.grpc }}}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "jangada.labels" . | nindent 14 }}
+              app.kubernetes.io/component: apply
+    {{- end }}
     {{- if .Values.mirror.sourceSecret }}
     - ports: [{port: {{ $ports.grpc }}}]
       from:

@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "client/cli/apply/apply_command.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/queue_command.h"
 #include "client/cli/dev/dev_command.h"
@@ -27,6 +28,7 @@ inline Command WholeTable() {
                        ConfigCommands(),
                        UserCommands(),
                        AclCommands(),
+                       ApplyRow(),
                        LogLevelRow(),
                        WaitRow(),
                        DevRow(),
