@@ -43,6 +43,7 @@ MISTAKES = [
     ("acls:\n  - {allow: a, topic: a, operation: read, host: []}\n", 5, "host is empty"),
     ("acls:\n  - {allow: a, topic: a, operation: read, prefixed: maybe}\n", 5, "true or false"),
     ("acls:\n  - allow: a, b\n", 5, "write several names as [a, b]"),
+    ("acls:\n  - deny: a\u00a0b\n", 5, "a no-break space"),
     ("acls:\n  - allow: *\n", 5, "put '*' in quotes"),
     ("acls:\n  - topic: a\n    operation: read\n    allow: 'a\n", 7, "not valid YAML"),
 ]

@@ -83,9 +83,9 @@ Result<Field> ParseDocument(const std::string& text) {
     return Field{"the file", YAML::Load(cut)};
   } catch (const YAML::Exception& error) {
     const bool is_star = error.msg == YAML::ErrorMsg::ALIAS_NOT_FOUND;
-    return Mistake(error.mark.line + 1,
-                   "this is not valid YAML (" + error.msg + "); " +
-                       (is_star ? "put '*' in quotes" : "check the indentation and the quotes"));
+    return Mistake(error.mark.line + 1, "this is not valid YAML (" + error.msg + "); " +
+                                            (is_star ? "put '*' in quotes"
+                                                     : "check the quotes, and indent with spaces"));
   }
 }
 
@@ -134,6 +134,10 @@ Result<std::string> TextOf(const Field& field) {
   const std::string& text = field.value.Scalar();
   if (text.size() > kMaxTextBytes || text.find('\n') != std::string::npos) {
     return Mistake(field.line, field.key + " must be one line of at most 1,024 bytes");
+  }
+  // Text that is copied from a web page may have them, and a `deny` would then match nobody.
+  if (tag == "?" && text.find("\u00a0") != std::string::npos) {
+    return Mistake(field.line, field.key + " has a no-break space; retype it, or put it in quotes");
   }
   return text;
 }
