@@ -45,6 +45,20 @@ TYPED_TEST(LogStoreOfGoneGroups, ThatAGroupWasErasedIsNeverForgotten) {
   }
 }
 
+TYPED_TEST(LogStoreOfGoneGroups, AnErasureSaysNothingOfOtherGroups) {
+  const auto is_erased = [](uint64_t id) { return id == 1023 || id == 1024 || id == 2500; };
+  for (uint64_t id = 1; id < 4096; ++id) {
+    if (!is_erased(id)) continue;
+    ASSERT_TRUE(this->call().Append(GroupId(id), MakeEntries(1, 1, 1, 0)).ok());
+    GroupWrite erase{GroupId(id)};
+    erase.erase = true;
+    ASSERT_TRUE(this->call().Persist(std::move(erase)).ok());
+  }
+  for (uint64_t id = 1; id < 4096; ++id) {
+    ASSERT_EQ(this->store().WasErased(GroupId(id)), is_erased(id)) << id;
+  }
+}
+
 TYPED_TEST(LogStoreOfGoneGroups, EraseAndANewBeginningFitInOneWrite) {
   ASSERT_TRUE(this->call().Append(kGroup, MakeEntries(1, 9, 1, 0)).ok());
   GroupWrite write{kGroup};

@@ -35,7 +35,7 @@ void ViewTable::Set(GroupId group, std::shared_ptr<const GroupView> view) {
 void ViewTable::SetErased(GroupId group) {
   const std::lock_guard lock(mutex_);
   views_.erase(group);
-  erased_.insert(group);
+  erased_[group.value() / kIdsOfBlock].set(group.value() % kIdsOfBlock);
 }
 
 void ViewTable::SetErasedBelow(GroupId next) {
@@ -45,7 +45,9 @@ void ViewTable::SetErasedBelow(GroupId next) {
 
 bool ViewTable::WasErased(GroupId group) const {
   const std::lock_guard lock(mutex_);
-  return erased_.contains(group) || (group < erased_below_ && !views_.contains(group));
+  const auto block = erased_.find(group.value() / kIdsOfBlock);
+  if (block != erased_.end() && block->second.test(group.value() % kIdsOfBlock)) return true;
+  return group < erased_below_ && !views_.contains(group);
 }
 
 std::vector<GroupId> ViewTable::Groups() const {

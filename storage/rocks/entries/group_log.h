@@ -3,11 +3,11 @@
 // readers see: immutable, replaced after each sync, so that no reader sees what is not yet durable.
 #pragma once
 
+#include <bitset>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "base/ids.h"
@@ -90,9 +90,13 @@ class ViewTable {
   std::vector<GroupId> Groups() const;
 
  private:
+  static constexpr uint64_t kIdsOfBlock = 1024;
+
   mutable std::mutex mutex_;
   std::unordered_map<GroupId, std::shared_ptr<const GroupView>> views_;
-  std::unordered_set<GroupId> erased_;
+  // One bit for each id, by block. Ids are given in order and remembered for ever, so a cluster
+  // that has had ten million partitions takes under 2 MiB here.
+  std::unordered_map<uint64_t, std::bitset<kIdsOfBlock>> erased_;
   GroupId erased_below_;
 };
 
