@@ -73,6 +73,7 @@ void Growth::TakeStep() {
   const std::optional<NodeId> leader = cluster_.LeaderOf(kControllerGroup);
   if (!leader) return;
   const server::ClusterMetadataPtr metadata = cluster_.node(*leader).broker().metadata();
+  NoteShards(*metadata);
   if (step_ == Step::kAwaitMember) return AwaitMember(*metadata);
   if (step_ == Step::kSpread) return Spread(*metadata);
   if (step_ == Step::kAwaitRemoved) AwaitRemoved(*metadata);
@@ -122,12 +123,27 @@ void Growth::Spread(const server::ClusterMetadata& metadata) {
           },
           ErrorCode::kUnknownTopic,  // it was deleted meanwhile
           [this, is_shard] {
-            cluster_.reached().Count(is_shard ? Rare::kShardSpread : Rare::kPartitionSpread);
+            if (!is_shard) cluster_.reached().Count(Rare::kPartitionSpread);
           });
     }
   }
   if (swarm_.seed_nodes == 1) cluster_.reached().Count(Rare::kGrownFromOne);
   step_ = removed_ < swarm_.replaced ? Step::kRemove : Step::kDone;
+}
+
+/// Shards usually get their replicas from the controller, as soon as a third node has registered,
+/// and only otherwise from Spread. So they are counted by what the metadata says.
+void Growth::NoteShards(const server::ClusterMetadata& metadata) {
+  for (const auto& [name, topic] : metadata.topics) {
+    if (topic->kind == server::TopicKind::kRecords) continue;
+    for (const server::PartitionInfo& partition : topic->partitions) {
+      const size_t replicas = partition.replicas.size();
+      size_t& most = shard_replicas_.try_emplace(partition.group, replicas).first->second;
+      if (replicas <= most) continue;
+      most = replicas;
+      cluster_.reached().Count(Rare::kShardSpread);
+    }
+  }
 }
 
 void Growth::AwaitRemoved(const server::ClusterMetadata& metadata) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -35,6 +36,7 @@ class Growth {
   void TakeStep();
   void AwaitMember(const server::ClusterMetadata& metadata);
   void Spread(const server::ClusterMetadata& metadata);
+  void NoteShards(const server::ClusterMetadata& metadata);
   void AwaitRemoved(const server::ClusterMetadata& metadata);
   void Ask(std::function<void(server::Broker&, Callback<Status>)> ask, ErrorCode done_before,
            std::function<void()> done);
@@ -45,8 +47,9 @@ class Growth {
   Random random_;
   Step step_ = Step::kDone;
   bool asking_ = false;
-  int admitted_;     // nodes 1 to this are there, or were
-  int removed_ = 0;  // nodes 1 to this are gone again
+  int admitted_;                              // nodes 1 to this are there, or were
+  int removed_ = 0;                           // nodes 1 to this are gone again
+  std::map<GroupId, size_t> shard_replicas_;  // the most that each was seen with
 };
 
 /// Those that were taken off their nodes, and are still members of their groups.
