@@ -52,6 +52,8 @@ constexpr size_t kLingerBytes = 8 << 20;
 constexpr int64_t kLingerUs = 1'000'000;
 /// Accepting failed (no descriptors left): the next try, so that the thread does not spin.
 constexpr int64_t kAcceptAgainUs = 100'000;
+/// The time of a handshake is counted in so many ticks.
+constexpr int kHandshakeTicks = 20;
 
 std::chrono::microseconds Micros(int64_t us) { return std::chrono::microseconds(us); }
 
@@ -65,6 +67,18 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
       error_code ignored;
       socket.close(ignored);
       deadline.cancel();
+    }
+    /// Runs `then` with the connection at its new deadline, unless that is moved or it is gone.
+    template <class Then>
+    static void AtDeadline(const std::shared_ptr<Connection>& connection, int64_t us, Then then) {
+      connection->deadline.expires_after(Micros(us));
+      connection->deadline.async_wait(
+          [weak = std::weak_ptr(connection), then](const error_code& moved) {
+            const auto late = moved ? nullptr : weak.lock();
+            // It may have got more time when this was about to run.
+            if (late && late->deadline.expiry() <= asio::steady_timer::clock_type::now())
+              then(late);
+          });
     }
     /// It has begun a TLS handshake, and has made no request yet.
     bool is_logging_in() const { return stream.is_tls() && !has_asked; }
@@ -91,6 +105,10 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
   asio::awaitable<void> Accept(tcp::acceptor& acceptor);
   /// `connection` has so much time for what it does next.
   static void ExpireAfter(const std::shared_ptr<Connection>& connection, int64_t us);
+  /// Closes `connection` after `ticks` in which it was the client's turn, unless ExpireAfter is
+  /// called before. A tick that this thread comes to late still counts as one.
+  static void LimitHandshake(const std::shared_ptr<Connection>& connection, int64_t tick_us,
+                             int ticks);
   void Admit(tcp::socket socket);
   /// Null: no connection gives way to one of that address.
   Connection* ChooseVictim(const std::string& newcomer) const;
@@ -200,7 +218,7 @@ asio::awaitable<void> HttpServer::Impl::Serve(Connections::iterator place) {
   // A little more than a header: what is pipelined behind it waits in the kernel.
   beast::flat_buffer buffer(limits.max_header_bytes + 1024);
   if (tls_mode != TlsMode::kOff) {
-    ExpireAfter(connection, limits.handshake_timeout_us);
+    LimitHandshake(connection, limits.handshake_timeout_us / kHandshakeTicks, kHandshakeTicks);
     const bool accepted = co_await connection->stream.Accept(*tls, client_certificates);
     if (!accepted) {
       co_await Linger(connection);  // so that the client reads the alert
@@ -253,11 +271,14 @@ asio::awaitable<bool> HttpServer::Impl::ServeOne(const std::shared_ptr<Connectio
 // ---- one request ----
 
 void HttpServer::Impl::ExpireAfter(const std::shared_ptr<Connection>& connection, int64_t us) {
-  connection->deadline.expires_after(Micros(us));
-  connection->deadline.async_wait([weak = std::weak_ptr(connection)](const error_code& moved) {
-    const auto late = moved ? nullptr : weak.lock();
-    // It may have got more time when this was about to run.
-    if (late && late->deadline.expiry() <= asio::steady_timer::clock_type::now()) late->Close();
+  Connection::AtDeadline(connection, us, [](const auto& late) { late->Close(); });
+}
+
+void HttpServer::Impl::LimitHandshake(const std::shared_ptr<Connection>& connection,
+                                      int64_t tick_us, int ticks) {
+  if (ticks == 0) return connection->Close();
+  Connection::AtDeadline(connection, tick_us, [tick_us, ticks](const auto& late) {
+    LimitHandshake(late, tick_us, late->stream.IsServersTurn() ? ticks : ticks - 1);
   });
 }
 

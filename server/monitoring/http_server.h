@@ -83,7 +83,7 @@ struct HttpLimits {
   size_t max_connections = 64;
   size_t max_header_bytes = 8 << 10;
   int64_t header_timeout_us = 5'000'000;  // from a request's first byte to the end of its header
-  int64_t handshake_timeout_us = 10'000'000;  // from the accept on
+  int64_t handshake_timeout_us = 10'000'000;  // of the client's own time
   int64_t idle_timeout_us = 75'000'000;       // between two requests; longer than scrapes are apart
   int64_t page_timeout_us = 10'000'000;       // then 503
   int64_t write_timeout_us = 10'000'000;

@@ -38,6 +38,11 @@ asio::awaitable<bool> HttpStream::Accept(const TlsContext& tls, ClientCertificat
   co_return done;
 }
 
+bool HttpStream::IsServersTurn() const {
+  boost::system::error_code ignored;
+  return !awaits_write_ && socket_.available(ignored) > 0;
+}
+
 asio::awaitable<size_t> HttpStream::ReadSome(asio::mutable_buffer into) {
   if (!is_tls()) {
     auto [error, bytes] = co_await socket_.async_read_some(into, kAwaitStream);
@@ -79,7 +84,8 @@ asio::awaitable<bool> HttpStream::Complete(const std::function<int()>& call) {
     if (result == 1) co_return true;
     const int need = SSL_get_error(ssl_.get(), result);
     if (need != SSL_ERROR_WANT_READ && need != SSL_ERROR_WANT_WRITE) break;
-    const auto event = need == SSL_ERROR_WANT_READ ? Socket::wait_read : Socket::wait_write;
+    awaits_write_ = need == SSL_ERROR_WANT_WRITE;
+    const auto event = awaits_write_ ? Socket::wait_write : Socket::wait_read;
     auto [error] = co_await socket_.async_wait(event, kAwaitStream);
     if (error) break;
   }

@@ -24,6 +24,8 @@ class HttpStream {
   /// Waits for the first byte, and completes the handshake if that begins one. False: it failed.
   boost::asio::awaitable<bool> Accept(const TlsContext& tls, ClientCertificates certificates);
   bool is_tls() const { return ssl_ != nullptr; }
+  /// The client has sent bytes that the server would read, but has not come to yet.
+  bool IsServersTurn() const;
 
   /// 0: the connection has ended.
   boost::asio::awaitable<size_t> ReadSome(boost::asio::mutable_buffer into);
@@ -37,6 +39,7 @@ class HttpStream {
 
   boost::asio::ip::tcp::socket& socket_;
   std::shared_ptr<SSL> ssl_;
+  bool awaits_write_ = false;
 };
 
 }  // namespace jangada::server

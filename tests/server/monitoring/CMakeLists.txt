@@ -4,7 +4,7 @@ jangada_library(metrics_judges COLD SOURCES strict_parser.cc PUBLIC jangada_base
 
 jangada_test(monitoring_tests
   SOURCES exposition_test.cc families_test.cc http_server_test.cc process_stats_test.cc readiness_test.cc
-  LIBS jangada_http jangada_monitoring metrics_judges raw_http_client)
+  LIBS jangada_cli_cert jangada_http jangada_monitoring jangada_tls metrics_judges raw_http_client)
 
 # The alert rules and the dashboard of deploy/, judged by promtool.
 jangada_python_test(alerts_test LABELS packages downloads)

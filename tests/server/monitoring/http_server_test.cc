@@ -16,6 +16,7 @@
 
 #include "base/random.h"
 #include "tests/server/monitoring/raw_client.h"
+#include "tests/server/net/test_tls.h"
 
 namespace jangada::server {
 namespace {
@@ -416,6 +417,31 @@ TEST_F(HttpServerTest, AStopWaitsForNoPageAndALateAnswerHarmsNobody) {
   server_.reset();
   EXPECT_EQ(waiting.get(), "");
   held_.front()(PlainAnswer(200, "too late\n"));
+}
+
+TEST(HttpHandshakeTest, OnlyTheClientsOwnTimeCounts) {
+  static constexpr int64_t kLimitUs = 3'000'000;
+  const std::unique_ptr<TlsContext> tls = MakeServerTls();
+  std::promise<void> busy;
+  const std::future<void> is_busy = busy.get_future();
+  HttpPages pages;
+  pages["/page"] = [&busy](Callback<HttpAnswer> done) {  // keeps the server's only thread
+    busy.set_value();
+    std::this_thread::sleep_for(std::chrono::microseconds(kLimitUs));
+    done(PlainAnswer(200, "a page\n"));
+  };
+  HttpServer server(std::move(pages), {.handshake_timeout_us = kLimitUs});
+  server.SetTls(tls.get(), TlsMode::kTransition, ClientCertificates::kNone);
+  const std::string hello = ClientHello();
+  ASSERT_TRUE(server.Start("127.0.0.1", 0).ok());
+  RawClient client(server.port());
+  RawClient other(server.port());
+  other.Send(kRequest);
+  is_busy.wait();
+  client.Send(hello);
+  EXPECT_EQ(Body(other.ReadAnswer()), "a page\n");
+  EXPECT_FALSE(client.ReadsEnd(200)) << "it was the server's turn";
+  EXPECT_TRUE(client.ReadsEnd()) << "now the client stalls";
 }
 
 }  // namespace

@@ -1,18 +1,14 @@
 // The listener with real sockets when many clients come at once, and the workers are behind.
-#include <openssl/ssl.h>
-
 #include <atomic>
-#include <cstdlib>
-#include <filesystem>
 #include <future>
 #include <list>
 
 #include "base/troubles.h"
-#include "client/cli/cert/folder.h"
 #include "server/net/tls_context.h"
 #include "server/security/security.h"
 #include "server/security/worker_pool.h"
 #include "tests/server/kafka/net/listener_fixture.h"
+#include "tests/server/net/test_tls.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -29,32 +25,6 @@ class WorkerBlock {
   std::promise<void> open_;
   std::shared_future<void> opened_ = open_.get_future().share();
 };
-
-std::unique_ptr<TlsContext> MakeServerTls() {
-  namespace cert = client::cert;
-  std::string folder = ::testing::TempDir() + "kafka-tls-XXXXXX";
-  CHECK(mkdtemp(folder.data()) != nullptr);
-  const cert::Identity authority = cert::MakeAuthority().value();
-  cert::Folder(folder).AddAuthority(authority).value();
-  cert::Folder(folder)
-      .Add("node", cert::Issue(authority, {"node", "", {"localhost"}}, 90).value())
-      .value();
-  auto tls = TlsContext::Open(
-      {folder + "/node/tls.crt", folder + "/node/tls.key", folder + "/ca.crt", {"CN=node"}});
-  std::filesystem::remove_all(folder);
-  return std::move(tls).value();
-}
-
-std::string ClientHello() {
-  const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
-  const std::shared_ptr<SSL> ssl(SSL_new(context.get()), SSL_free);
-  BIO* const sent = BIO_new(BIO_s_mem());
-  SSL_set_bio(ssl.get(), BIO_new(BIO_s_mem()), sent);
-  SSL_connect(ssl.get());
-  std::string hello(BIO_ctrl_pending(sent), '\0');
-  BIO_read(sent, hello.data(), static_cast<int>(hello.size()));
-  return hello;
-}
 
 /// What the listener's options point to, and so must be constructed first.
 struct CrowdParts {
