@@ -131,15 +131,12 @@ void Producers::Apply(const ProducerBatch& batch, int64_t base_offset, int64_t t
     }
   }
   Producer& producer = entries_.back();
-  const bool had_window = producer.earlier_ != nullptr;
   producer.Add(batch.epoch, {batch.sequence, batch.last_sequence(), base_offset, timestamp_ms});
-  if (!had_window && producer.earlier_ != nullptr) ++windows_;
   EvictOldest(open);
 }
 
 void Producers::Remove(Producer& producer) {
   by_id_.erase(by_id_.begin() + static_cast<std::ptrdiff_t>(RankOf(producer.id())));
-  if (producer.earlier_ != nullptr) --windows_;
   producer = Producer(producer.id());
 }
 
@@ -177,7 +174,7 @@ void Producers::Clear() { *this = Producers(max_producers_); }
 size_t Producers::bytes() const {
   constexpr size_t kAllocationOverhead = 16;
   return (entries_.capacity() * sizeof(Producer)) + (by_id_.capacity() * sizeof(uint32_t)) +
-         (windows_ * (sizeof(Producer::Earlier) + kAllocationOverhead));
+         (size() * (sizeof(Producer::Earlier) + kAllocationOverhead));
 }
 
 void Producers::EncodeTo(std::string* out) const {
@@ -219,7 +216,6 @@ Status Producers::DecodeFrom(ByteReader* in) {
       producer.Add(epoch, batch);
     }
     if (!in->ok()) return damaged;
-    if (batches > 1) ++read.windows_;
   }
   std::ranges::sort(read.entries_, {}, &Producer::last_offset);
   read.by_id_.resize(count);

@@ -24,7 +24,7 @@ Bytes OneFrom(int64_t producer_id, int32_t sequence = 0) {
 
 class ProducerBudgetTest : public ::testing::Test {
  protected:
-  static constexpr size_t kLimitBytes = 10'000;
+  static constexpr size_t kLimitBytes = 30'000;
 
   void StartCluster(int nodes) {
     cluster_ = std::make_unique<TestCluster>(ClusterOptions{
@@ -65,6 +65,16 @@ TEST_F(ProducerBudgetTest, AtTheLimitOnlyNewProducersWait) {
   EXPECT_EQ(cluster_->Produce(OneFrom(0, 1))->base_offset, taken);
   EXPECT_TRUE(cluster_->Produce(BatchFrom(1, 1, 0, {"a new epoch"})).ok());
   EXPECT_TRUE(cluster_->Produce(BatchOf({"not idempotent"})).ok());
+}
+
+TEST_F(ProducerBudgetTest, KnownProducersThatWriteAgainStayWithinTheLimit) {
+  StartCluster(1);
+  const int64_t taken = Crowd();
+  for (int32_t sequence = 1; sequence <= 5; ++sequence) {
+    for (int64_t id = 0; id < taken; ++id)
+      ASSERT_TRUE(cluster_->Produce(OneFrom(id, sequence)).ok());
+  }
+  EXPECT_LT(budget(1).used_bytes(), kLimitBytes * 9 / 8);
 }
 
 TEST_F(ProducerBudgetTest, IdleProducersMakeRoomButNoneThatWroteWithin15Minutes) {

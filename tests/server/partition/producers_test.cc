@@ -214,17 +214,18 @@ TEST_F(ProducersTest, EveryTruncationOfTheEncodingIsRefused) {
   }
 }
 
-TEST(ProducersTableTest, AShortLivedProducerTakesUnder64BytesUntilItIsForgotten) {
+TEST(ProducersTableTest, AProducerCountsUnder176BytesUntilItIsForgotten) {
+  EXPECT_LE(sizeof(Producers::Producer), 48u) << "all that a short-lived one needs";
   Producers producers(10'000);
   for (int64_t id = 0; id < 12'000; ++id) {
     producers.Apply(Batch(0, 1, 0, id), id, 0);
     if (id >= 100) {
-      ASSERT_LT(producers.bytes(), 64 * producers.size());
+      ASSERT_LT(producers.bytes(), 176 * producers.size());
     }
   }
   for (int64_t id = 0; id < 11'900; ++id) producers.Expire({id, id});
   EXPECT_EQ(producers.size(), 100u);
-  EXPECT_LT(producers.bytes(), 8'000u);
+  EXPECT_LT(producers.bytes(), 20'000u);
 }
 
 /// The plainest form of the rules and of the stored format. Replicas of all releases must agree.
