@@ -60,6 +60,8 @@ struct GrpcServerOptions {
   size_t max_request_bytes_in_flight = kMaxGrpcRequestBytesInFlight;
   size_t max_buffered_bytes = kMaxGrpcBufferedBytes;
   size_t max_calls = kMaxGrpcCalls;
+  /// How long the client of a Consume may pause while other readers lack its room.
+  int64_t reader_pause_us = kKafkaSlowPeerUs;
   /// Outlives the server; without it connections have no bound.
   ConnectionTable* connections = nullptr;
   /// How often the lag of the groups that the node coordinates is looked at; 0: never.

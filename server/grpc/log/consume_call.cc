@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/troubles.h"
 #include "base/turn_clock.h"
 #include "server/grpc/call/answer_cost.h"
 #include "server/grpc/call/arguments.h"
@@ -18,6 +19,7 @@
 #include "server/grpc/log/cursor_lookup.h"
 #include "server/grpc/log/quiet_stream.h"
 #include "server/grpc/log/quota_pacer.h"
+#include "server/grpc/log/stalled_write.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -25,9 +27,17 @@ namespace {
 /// For a longer pause a call gives back the records that it has fetched.
 constexpr int64_t kShortPauseUs = 100'000;
 
+constexpr troubles::Trouble kPausedStreamCancelled = {
+    .kind = "answers_held_back",
+    .severity = troubles::Severity::kNotice,
+    .what = "cancelled Consume streams whose clients did not read",
+    .impact = "other consumers needed their memory; their clients must open them again",
+    .next = "find the consumer that does not read, or give the node more memory"};
+
 class ConsumeCall final : public StreamCall {
  public:
-  using StreamCall::StreamCall;
+  ConsumeCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
+      : StreamCall(shared, context), context_(context) {}
 
  private:
   void Begin() override { StartRead(&arrived_); }
@@ -44,6 +54,7 @@ class ConsumeCall final : public StreamCall {
   void FollowTopic(Cursor* cursor);
   void Advance(Cursor* cursor);
   void AdvanceAfter(int64_t pause_us, Cursor* cursor);
+  void AwaitRoom(Cursor* cursor);
   void LookUp(Cursor* cursor);
   void Fetch(Cursor* cursor);
   void OnFetched(Cursor* cursor, Result<FetchResult> result);
@@ -58,13 +69,18 @@ class ConsumeCall final : public StreamCall {
   bool CutNext(Cursor* cursor);
   void Pause();
   void OnPauseOver();
+  void ParkAll();
   bool Park(Cursor* cursor);
   void UnparkOne();
+  void WatchWrite();
+  void CheckWriteLater();
+  void CheckWrite();
 
   void Fail(const Error& error, const TopicPartition* where) {
     End(StatusOf(error, where, shared_.broker));
   }
 
+  const grpc::CallbackServerContext& context_;
   grpc::ByteBuffer arrived_;    // the read's
   v1::ConsumeRequest request_;  // constant once it has arrived
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kFetch};
@@ -79,10 +95,12 @@ class ConsumeCall final : public StreamCall {
   std::deque<Cursor> cursors_;  // only grows, so pointers to them stay valid
   std::deque<Cursor*> ready_;   // cursors with something to write, first come first served
   std::deque<Cursor*> parked_;  // cursors that must fetch again what they gave back for a pause
-  bool parks_ = false;          // a long pause is under way
+  bool parks_ = false;          // a long pause is under way, for the quota or by the client
   bool unparking_ = false;      // a parked cursor has just begun to fetch
   size_t open_ = 0;             // cursors that have not ended
   bool writing_ = false;        // the pump is at work, or a write is
+  StalledWrite stalled_write_{shared_.options.reader_pause_us};
+  bool checks_write_ = false;  // CheckWrite will run
 };
 
 void ConsumeCall::OnReadDone(bool ok) {
@@ -168,7 +186,7 @@ void ConsumeCall::Fetch(Cursor* cursor) {
   if (cursor->next_offset < cursor->readable_end) {
     const size_t least = std::max(max_bytes, cursor->refused_bytes);
     cursor->share.Reserve(std::max(cursor->fetch_bytes, least), least);
-    if (cursor->share.bytes() == 0) return AdvanceAfter(kMaxBackoffUs, cursor);
+    if (cursor->share.bytes() == 0) return AwaitRoom(cursor);
     max_bytes = std::min(cursor->fetch_bytes, cursor->share.bytes());
   }
   BeginWork();
@@ -198,7 +216,7 @@ void ConsumeCall::OnFetched(Cursor* cursor, Result<FetchResult> result) {
   for (const FetchedBatch& batch : result->batches) bytes += batch.bytes.size();
   const bool has_room = cursor->share.TryResize(bytes);
   cursor->refused_bytes = has_room ? 0 : result->batches.front().bytes.size();
-  if (!has_room) return AdvanceAfter(kMaxBackoffUs, cursor);
+  if (!has_room) return AwaitRoom(cursor);
   const bool moved = result->next_offset > cursor->next_offset;
   cursor->fetched_end = moved ? result->next_offset : 0;
   std::move(result->batches.begin(), result->batches.end(), std::back_inserter(cursor->fetched));
@@ -235,6 +253,16 @@ void ConsumeCall::AdvanceAfter(int64_t pause_us, Cursor* cursor) {
     self->Advance(cursor);
     self->EndWork();
   });
+}
+
+/// A call whose client does not read stops asking, or it would count as a reader that lacks room.
+void ConsumeCall::AwaitRoom(Cursor* cursor) {
+  cursor->share.ShrinkTo(0);
+  {
+    const std::lock_guard lock(mutex_);
+    if (stalled_write_.has_released()) return parked_.push_back(cursor);
+  }
+  AdvanceAfter(kMaxBackoffUs, cursor);
 }
 
 void ConsumeCall::Enqueue(Cursor* cursor) {
@@ -281,6 +309,7 @@ bool ConsumeCall::WriteNext(Cursor* cursor) {
     pause_ = pacer_.PauseFor(pacer_.Charge(response_.Length()).debt_us);
     if (pacer_.LeftOf(pause_) <= kShortPauseUs) UnparkOne();
     quiet_.OnResponse();
+    WatchWrite();
     StartWrite(&response_);
     return true;
   }
@@ -295,10 +324,15 @@ bool ConsumeCall::WriteNext(Cursor* cursor) {
 void ConsumeCall::Pause() {
   if (pacer_.LeftOf(pause_) > kShortPauseUs) {
     const std::lock_guard lock(mutex_);
-    parks_ = true;
-    std::erase_if(ready_, [this](Cursor* cursor) { return Park(cursor); });
+    ParkAll();
   }
   pacer_.Await(pause_, [self = SharedFrom(this)] { self->OnPauseOver(); });
+}
+
+/// REQUIRES: mutex_ is held.
+void ConsumeCall::ParkAll() {
+  parks_ = true;
+  std::erase_if(ready_, [this](Cursor* cursor) { return Park(cursor); });
 }
 
 /// Gives back the cursor's records, so that other readers have their room during a pause. A cursor
@@ -333,6 +367,35 @@ void ConsumeCall::UnparkOne() {
     self->Pump();
     self->EndWork();
   });
+}
+
+/// One timer serves all writes that follow each other.
+void ConsumeCall::WatchWrite() {
+  {
+    const std::lock_guard lock(mutex_);
+    stalled_write_.OnBegun(response_.Length(), Now());
+    if (std::exchange(checks_write_, true)) return;
+  }
+  CheckWriteLater();
+}
+
+void ConsumeCall::CheckWriteLater() {
+  RunAfter(StalledWrite::kStalledUs, [weak = std::weak_ptr(SharedFrom(this))] {
+    if (const auto self = weak.lock()) self->WhileOpen([&self] { self->CheckWrite(); });
+  });
+}
+
+void ConsumeCall::CheckWrite() {
+  const uint64_t last_shortage = shared_.consume_bytes.LastShortageBy(admission_.caller().host);
+  std::unique_lock lock(mutex_);
+  checks_write_ = stalled_write_.is_under_way();
+  if (!checks_write_) return;
+  const StalledWrite::Action action = stalled_write_.Check(last_shortage, Now());
+  if (action == StalledWrite::Action::kRelease) ParkAll();
+  lock.unlock();
+  if (action != StalledWrite::Action::kCancel) return CheckWriteLater();
+  troubles::Note(kPausedStreamCancelled, "the last from " + admission_.caller().host);
+  context_.TryCancel();  // a status of ours would wait behind the write
 }
 
 void ConsumeCall::OnPauseOver() {
@@ -381,7 +444,8 @@ void ConsumeCall::OnWriteDone(bool ok) {
   if (!ok) OnCancel();
   {
     const std::lock_guard lock(mutex_);
-    writing_ = false;
+    stalled_write_.OnDone();
+    writing_ = parks_ = false;
   }
   Pump();
   FinishIfOver();
