@@ -3,6 +3,7 @@
 
 #include <deque>
 
+#include "server/broker/answer_budget.h"
 #include "tests/server/grpc/service_fixture.h"
 
 namespace jangada::server::testing {
