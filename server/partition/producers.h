@@ -122,7 +122,7 @@ class Producers {
   auto ByAge() const {
     return entries_ | std::views::filter([](const Producer& one) { return !one.is_vacant(); });
   }
-  /// The memory that they take. It may differ between replicas.
+  /// The memory that they take once each has a full window. It may differ between replicas.
   size_t bytes() const;
   /// So many, those that appended last, are kept however long they are idle: of who is forgotten, a
   /// batch that comes again is no known duplicate.
@@ -149,10 +149,8 @@ class Producers {
   // 1. The last offsets of entries_ ascend. A producer that appends moves to the end, and leaves a
   //    vacant entry behind.
   // 2. by_id_ has the place of each entry that is not vacant, in the order of their ids.
-  // 3. windows_ counts the entries that have allocated their earlier batches.
   std::vector<Producer> entries_;
   std::vector<uint32_t> by_id_;
-  size_t windows_ = 0;
 };
 
 /// What a leader decides about a batch.
