@@ -48,6 +48,7 @@ export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node, i
   const error = new Error(isJson ? JSON.parse(text).message : text);
   error.denied = isJson && response.status === 403; // the user lacks a right
   error.notFound = isJson && response.status === 404;
+  error.code = isJson ? JSON.parse(text).code : undefined;
   error.hasSession = response.headers.has("Jangada-Session");
   throw error;
 }

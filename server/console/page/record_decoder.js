@@ -1,7 +1,8 @@
 // RecordDecoder: gives keys and values in Avro, Protobuf or a registry's JSON a reading as JSON text. It finds their
 // schemas, and sends those that share one to the node's decoder (decode_api.h) together.
 //
-// A record gets `readings`: {key, value}, each undefined or {json, label, isGuess, note}, of which any may be missing.
+// A record gets `readings`: {key, value}, each undefined or {json, label, isGuess, note, hint}, of which any may be
+// missing. A `note` says why a known schema did not decode it; a `hint` says which unknown schema it may name.
 
 import { MAX_BODY_BYTES, post } from "./api.js";
 import { fromBase64, fromText, printableText, toBase64 } from "./bytes.js";
@@ -15,6 +16,8 @@ const FORMAT_NAMES = new Map([
 ]);
 const MAX_DEATHS = 3; // of the decoder over one schema's values; each may cost the node a second
 const PAUSE_MS = 10_000; // after a call has failed
+
+const asSentenceEnd = (text) => text.trim().replace(/\.?$/, ".");
 
 /** A way to decode a part. Attempts of the same `group` have the same `request`. */
 const byNumbers = (data) => ({
@@ -35,7 +38,7 @@ class Reading {
   }
 
   explain(why) {
-    if (this.name) this.note ??= `${this.name}: ${why.trim().replace(/\.$/, "")}.`;
+    if (this.name) this.note ??= `${this.name}: ${asSentenceEnd(why)}`;
   }
 
   /** Takes the result of the first attempt. */
@@ -47,12 +50,14 @@ class Reading {
 }
 
 function framedReading(id, { format, sources, error }, bytes) {
-  const name = `${FORMAT_NAMES.has(format) ? `${FORMAT_NAMES.get(format)} schema` : "Schema"} ${id}`;
+  const name = format && `${FORMAT_NAMES.has(format) ? `${FORMAT_NAMES.get(format)} schema` : "Schema"} ${id}`;
   const reading = new Reading(name);
-  if (error) reading.explain(error);
+  // Many binary values begin with a zero, so an unknown id is no sign of a fault.
+  if (!format) reading.hint = `The first bytes may name schema ${id}, but ${asSentenceEnd(error)}`;
+  else if (error) reading.explain(error);
   const text = (format ?? "JSON") === "JSON" ? printableText(bytes) : null;
   if (text !== null && (format || /^[{[]/.test(text))) {
-    return Object.assign(reading, { json: text, label: format && name });
+    return Object.assign(reading, { json: text, label: name });
   }
   const protobuf = (format ?? "PROTOBUF") === "PROTOBUF" ? splitProtobuf(bytes) : undefined;
   if (format === "JSON" || (format === "PROTOBUF" && !protobuf)) {
@@ -74,6 +79,9 @@ const isUnfinished = (reading) => reading.attempts.length > 0;
 export class RecordDecoder {
   /** How much text the node has sent. */
   characters = 0;
+  /** Of the values that were not decoded, with a known schema and without: {count, note}, with the first one's note. */
+  undecoded = { count: 0 };
+  withoutSchema = { count: 0 };
 
   #topic;
   #registry;
@@ -114,6 +122,11 @@ export class RecordDecoder {
         (await this.#resultsOf(batch.map((one) => one.attempts[0]))).forEach((result, i) => batch[i].take(result));
       }
     }
+    const { json, note, hint } = record.readings.value ?? {};
+    if (json !== undefined || !(note || hint)) return;
+    const tally = note ? this.undecoded : this.withoutSchema;
+    tally.count++;
+    tally.note ??= note ?? hint;
   }
 
   /** The results of the first attempts: of one at least. */

@@ -1,9 +1,9 @@
 // RecordReader: reads ranges of several partitions as one sequence, forwards or backwards. Each partition keeps the
 // order of its offsets; between partitions the timestamps decide. It fetches only as far as it is asked to read.
 // Offsets have holes where transactions wrote and where compaction removed records, so a fetch may advance without
-// a record.
+// a record. It goes on behind records that are deleted meanwhile, and after a failure it can be asked to read again.
 
-import { call, forEachLimited } from "./api.js";
+import { COMMITTED, UNCOMMITTED, call, forEachLimited, listOffsets } from "./api.js";
 import { sum } from "./format.js";
 
 // Where one read() gives up; the next one continues from there.
@@ -18,6 +18,9 @@ const MAX_BUFFERED_BYTES = 2 << 20; // of one partition; one record may be large
 const partsOf = (record) => [record.key, record.value, ...record.headers.map((header) => header.value)].filter(Boolean);
 const bytesOf = (record) => sum(partsOf(record), (base64) => (base64.length * 3) / 4);
 
+/** Where a partition with this state ends for a reader of committed records. */
+export const stableEnd = (state) => Number(state.holding_transaction?.last_stable_offset ?? state.high_watermark);
+
 /** A response with a record that has only its offset and `excess`, if the error is that it is too large. */
 export function placeholderFor(error) {
   const [, offset, excess] = /The record at offset (\d+) has (\d+ (?:bytes|headers))/.exec(error.message) ?? [];
@@ -25,13 +28,21 @@ export function placeholderFor(error) {
   return { records: [{ offset, excess, headers: [] }], next_offset: Number(offset) + 1 };
 }
 
+function explained(error, partition) {
+  if (error.code === "UNKNOWN_TOPIC") error.message = "The topic has been deleted.";
+  else if (error.code && !error.denied) error.message = `Partition ${partition} cannot be read: ${error.message}`;
+  return error;
+}
+
 /** The unread part of one partition: `buffer`, whose last record comes next, and then the offsets [start, end). */
 class Cursor {
   buffer = [];
   #step = FIRST_FETCH;
+  #options;
 
-  constructor({ topic, partition, start, end }, isolation) {
-    Object.assign(this, { topic, partition, start, end, isolation });
+  constructor({ topic, partition, start, end }, options) {
+    Object.assign(this, { topic, partition, start, end });
+    this.#options = options;
   }
 
   get needsFetch() {
@@ -49,12 +60,11 @@ class Cursor {
   }
 
   /** A log can only be read forwards, so this reads a window that ends where the last one began. */
-  async fetchBackwards(signal) {
+  async fetchBackwards() {
     let first = Math.max(this.start, this.end - this.#step.records);
     let window = [];
     let wasHalved = false;
     for (let offset = first; offset < this.end;) {
-      signal.throwIfAborted();
       if (sum(window, bytesOf) > MAX_BUFFERED_BYTES) {
         // larger records than expected: halve what is left
         first = offset = Math.floor((offset + this.end) / 2);
@@ -74,13 +84,45 @@ class Cursor {
   }
 
   async #fetch(offset) {
-    const { topic, partition, isolation } = this;
-    const request = { topic, partition, offset, isolation, max_bytes: this.#step.bytes };
-    const response = await call("Log/Fetch", request).catch(placeholderFor);
-    const next = Number(response.next_offset);
-    if (next <= offset)
-      throw new Error(`Partition ${partition} has no record at offset ${offset} now; press Show again.`);
-    return { records: response.records.filter((record) => record.offset < this.end), next };
+    const { records, next } = await this.#fetchMarked(offset).catch((error) => this.#skipDeleted(offset, error));
+    if (next <= offset) throw new Error(`Partition ${this.partition} has no record at offset ${offset} now.`);
+    return { records: records.filter((record) => record.offset < Math.min(next, this.end)), next };
+  }
+
+  async #skipDeleted(offset, error) {
+    if (error.code !== "OFFSET_OUT_OF_RANGE") throw explained(error, this.partition);
+    const [earliest] = await listOffsets([this], { at: "OFFSET_AT_EARLIEST" });
+    if (earliest > offset) this.#options.onTrim?.(this.partition);
+    this.start = Math.max(this.start, earliest);
+    return { records: [], next: earliest };
+  }
+
+  /**
+   * A record that a reader of committed records does not get `isAborted`, or `isHeldBack` by an open transaction.
+   * That reader's fetch comes first, so that a record which compaction removes in between is not taken for aborted.
+   */
+  async #fetchMarked(offset) {
+    const committed = await this.#call(offset, COMMITTED);
+    if (this.#options.isolation === COMMITTED) return committed;
+    const { records, next } = await this.#call(offset, UNCOMMITTED);
+    if (committed.isAtEnd) return { records: records.map((one) => ({ ...one, isHeldBack: true })), next };
+    const offsets = new Set(committed.records.map((record) => record.offset));
+    for (const record of records) record.isAborted = !offsets.has(record.offset);
+    return { records, next: Math.min(next, committed.next) };
+  }
+
+  async #call(offset, isolation) {
+    const { topic, partition } = this;
+    const { topicId, signal } = this.#options;
+    const request = { topic, topic_id: topicId, partition, offset, isolation, max_bytes: this.#step.bytes };
+    for (;;) {
+      const response = await call("Log/Fetch", request).catch(placeholderFor);
+      signal.throwIfAborted();
+      const next = Number(response.next_offset);
+      const isAtEnd = offset >= ((isolation === COMMITTED && response.last_stable_offset) || response.high_watermark);
+      // Far over a quota, the node answers after a pause and without records.
+      if (next > offset || isAtEnd || !response.throttle_time_ms) return { records: response.records, next, isAtEnd };
+    }
   }
 
   #grow(records) {
@@ -95,23 +137,28 @@ class Cursor {
 export class RecordReader {
   /** How many records it has looked at. */
   scanned = 0;
-  /** Of the values that name a schema and were not decoded: {count, note}, with the note of the first. */
-  undecoded = { count: 0 };
 
   #ahead = []; // taken from the cursors, in their order
   #cursors;
   #options;
 
-  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, isolation, search, signal, decoder?}. */
+  /**
+   * `ranges`: [{topic, partition, start, end}]. `options`: {isolation, search, signal}, and optionally {backwards,
+   * decoder, topicId, onTrim(partition)}. The last is called when records were deleted before they were read.
+   */
   constructor(ranges, options) {
-    this.#cursors = ranges.map((range) => new Cursor(range, options.isolation));
+    this.#cursors = ranges.map((range) => new Cursor(range, options));
     this.#options = options;
   }
 
+  /** At most this many records are left. */
+  get unread() {
+    const unreadOf = ({ buffer, start, end }) => buffer.length + Math.max(0, end - start);
+    return this.#ahead.length + sum(this.#cursors, unreadOf);
+  }
+
   get done() {
-    return (
-      this.#ahead.length === 0 && this.#cursors.every((cursor) => cursor.buffer.length === 0 && !cursor.needsFetch)
-    );
+    return this.unread === 0;
   }
 
   /** Yields the next records that match the search, up to `limit`, each with its `partition`. */
@@ -151,20 +198,23 @@ export class RecordReader {
     const { decoder } = this.#options;
     const before = decoder.characters;
     await decoder.finish(record, this.#ahead);
-    const { json, note } = record.readings.value ?? {};
-    if (note && json === undefined) this.undecoded = { note, ...this.undecoded, count: this.undecoded.count + 1 };
     return decoder.characters - before;
   }
 
+  /** Fails only after all its fetches have ended, so that none of them runs beside those of the next try. */
   async #fetch() {
-    const { backwards, signal } = this.#options;
+    let failure;
     await forEachLimited(
       this.#cursors.filter((cursor) => cursor.needsFetch),
       async (cursor) => {
-        await (backwards ? cursor.fetchBackwards(signal) : cursor.fetchForwards());
-        signal.throwIfAborted();
+        try {
+          if (!failure) await (this.#options.backwards ? cursor.fetchBackwards() : cursor.fetchForwards());
+        } catch (error) {
+          failure ??= error;
+        }
       },
     );
+    if (failure) throw failure;
   }
 
   #nextCursor() {

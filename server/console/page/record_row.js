@@ -2,7 +2,7 @@
 // text around what was searched for. A `reading` is what RecordDecoder has made of a key or value.
 
 import { fromBase64, hexDump, printableText, toHex, toText } from "./bytes.js";
-import { button, h, muted, show } from "./dom.js";
+import { badge, button, h, muted, show } from "./dom.js";
 import { downloadPart, downloadRecord } from "./download.js";
 import { count, dateTime, size } from "./format.js";
 import { isJsonTree, jsonTree } from "./json_tree.js";
@@ -74,7 +74,8 @@ function part(title, base64, absent, search, reading = {}) {
   }
   choose(text === null && !reading.json && !search.matchingText(base64) ? "Hex" : Object.keys(formats)[0]);
   const length = h("small", {}, isCut && `the first ${size(bytes.length)} of `, size(whole.length));
-  const remarks = [h("p", { class: "muted" }, reading.label), h("p", { class: "warning" }, reading.note)];
+  const remark = (tone, sentence) => h("p", { class: tone }, sentence);
+  const remarks = [remark("muted", reading.label), remark("muted", reading.hint), remark("warning", reading.note)];
   return h("div", { class: "part" }, h("div", {}, title, length), h("div", {}, body, remarks), buttons);
 }
 
@@ -121,8 +122,19 @@ export function recordHeading() {
   );
 }
 
-function placeholderRow({ partition, offset, excess }) {
-  const why = h("i", { class: "muted" }, `${excess}: too large for the console; read it with jangada consume`);
+/** Marks a record that readers of committed records do not get. */
+function withOutcome({ isAborted, isHeldBack }, value) {
+  if (!isAborted && !isHeldBack) return value;
+  const [tone, text, title] = isAborted
+    ? ["critical", "aborted", "Its transaction was aborted"]
+    : ["warning", "held back", "When it was read, it was in an open transaction or behind one"];
+  return h("span", { title }, badge(tone, text), " ", value);
+}
+
+function placeholderRow(record) {
+  const { partition, offset, excess } = record;
+  const text = `${excess}: too large for the console; read it with jangada consume`;
+  const why = withOutcome(record, h("i", { class: "muted" }, text));
   const line = h("summary", { class: "record-row" }, number(partition), number(offset), h("span"), h("span"), why);
   return h("details", { class: "record" }, line);
 }
@@ -131,6 +143,10 @@ function placeholderRow({ partition, offset, excess }) {
 export function recordRow(record, search) {
   if (record.excess) return placeholderRow(record);
   const { key, value, readings } = record;
+  const valueLine =
+    excerpt(value, search, BEFORE_IN_VALUE, readings.value) ??
+    headerExcerpt(record, search) ??
+    preview(value, "tombstone", readings.value);
   const row = h(
     "details",
     { class: "record" },
@@ -141,9 +157,7 @@ export function recordRow(record, search) {
       number(record.offset),
       h("code", { class: "muted" }, dateTime(record.timestamp_ms)),
       excerpt(key, search, BEFORE_IN_KEY, readings.key) ?? preview(key, "none", readings.key),
-      excerpt(value, search, BEFORE_IN_VALUE, readings.value) ??
-        headerExcerpt(record, search) ??
-        preview(value, "tombstone", readings.value),
+      withOutcome(record, valueLine),
     ),
   );
   row.addEventListener("toggle", () => row.append(...partsOf(record, search)), { once: true });

@@ -3,7 +3,7 @@
 
 import { COMMITTED, describePartitions } from "./api.js";
 import { fromBase64, toText } from "./bytes.js";
-import { RecordReader } from "./record_reader.js";
+import { RecordReader, stableEnd } from "./record_reader.js";
 import { Search } from "./search.js";
 
 const TOPIC = "_schemas";
@@ -104,9 +104,10 @@ export class SchemaRegistry {
     sources.push({ name, text: version.text });
   }
 
-  async #read({ partition, log_start_offset, high_watermark, holding_transaction: holder }, signal) {
+  async #read(state, signal) {
+    const { partition, log_start_offset } = state;
     const start = Math.max(Number(log_start_offset), this.#ends.get(partition) ?? 0);
-    const end = Number(holder?.last_stable_offset ?? high_watermark);
+    const end = stableEnd(state);
     const options = { isolation: COMMITTED, search: new Search(""), signal };
     const reader = new RecordReader([{ topic: TOPIC, partition, start, end }], options);
     while (!reader.done) {

@@ -10,12 +10,19 @@ const JSON_ESCAPE = /\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])/g;
 /** Also for JSON that is only a part of the text, as in a line of a log. */
 const unescaped = (text) => text.replace(JSON_ESCAPE, (escape) => JSON.parse(`"${escape}"`));
 
+/** Blanks are optional around JSON's punctuation. Elsewhere one stands for any number, as the page prints them. */
+function patternOf(text) {
+  const pieces = text.split(/\s*([{}[\]:,])\s*/).filter(Boolean);
+  const literal = (piece) => piece.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&").replace(/\s+/g, "\\s+");
+  return new RegExp(pieces.map(literal).join("\\s*"), "giu");
+}
+
 export class Search {
   #pattern;
 
-  /** An empty `text` matches every record and marks nothing. */
+  /** Blanks around `text` do not count. An empty one matches every record and marks nothing. */
   constructor(text) {
-    this.#pattern = text ? new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), "giu") : null;
+    this.#pattern = text.trim() ? patternOf(text.trim()) : null;
   }
 
   isIn(text) {

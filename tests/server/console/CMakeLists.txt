@@ -7,7 +7,7 @@ jangada_python_test(console_decode_api_test FILE decode_api_test.py LABELS integ
 jangada_python_test(console_sign_in_test FILE sign_in_test.py LABELS integration extended)
 if(NOT JANGADA_SANITIZED)  # sanitizers see nothing of the page
   foreach(test backup_browser browser closed_browser compaction_browser decoding_browser figures_browser mirror_browser
-      retention_browser sign_in_browser)
+      reading_browser retention_browser sign_in_browser)
     jangada_python_test(console_${test}_test FILE ${test}_test.py LABELS integration browser)
   endforeach()
 endif()

@@ -275,7 +275,7 @@ class ConsoleTest(unittest.TestCase):
         page.expect("main", f"Partition 0 is held back at offset 2 by transaction {MARKUP} since 2")
         page.choose("Transactions", "Open and aborted")
         page.press("Show")
-        page.expect_all(VALUES, ["after"] + ["undecided"] * 49)
+        page.expect_all(VALUES, ["held back after"] + ["held back undecided"] * 49)
         page.press("Partitions")
         page.press(f"transaction {MARKUP}")
         page.expect("tr", f"{MARKUP} open")

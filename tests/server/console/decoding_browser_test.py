@@ -115,15 +115,16 @@ class DecodingConsoleTest(unittest.TestCase):
         self.topic("mixed", *[framed(30, b"")] * 4, framed(31, b""), framed(33, b"\x02"), framed(34, b"\x02"),
                    registry.AVRO_KEY + b"!", framed(32, b"\x01"), framed(35, b"\x02"))
         self.open("mixed")
-        page.expect("p.warning", "8 values could not be decoded. Avro schema 30: it takes more time or memory")
+        page.expect("p.warning", "6 values could not be decoded. Avro schema 30: it takes more time or memory")
         self.assertEqual(page.texts(VALUES)[-2:], ["true", "1"])
         page.script("document.querySelectorAll('.record').forEach((record) => (record.open = true))")
         page.expect_all(".part p.warning:not(:empty)", [
             *["Avro schema 30: it takes more time or memory than the decoder has."] * 3,
             "Avro schema 30: the decoder has failed on too many of its values.",
             "Avro schema 31: it refers to version 1 of gone, which is not in _schemas.",
-            "Schema 33: it is not in _schemas.", "Schema 34: it is not in _schemas.",
             "Avro schema 2: the bytes do not fit the schema: more of them follow the value."])
+        for schema in (33, 34):
+            page.expect(".part p.muted", f"The first bytes may name schema {schema}, but it is not in _schemas.")
 
     def test_a_schema_that_is_registered_while_following_is_found(self) -> None:
         self.topic("live", registry.AVRO_KEY)
@@ -140,7 +141,9 @@ class DecodingConsoleTest(unittest.TestCase):
         self.topic("public", registry.AVRO_KEY, registry.PROTOBUF_NESTED_VALUE, registry.JSON_VALUE)
         self.open("public", guest)
         self.page.expect_all(VALUES, [f"hex {registry.AVRO_KEY.hex(' ')}", NESTED_BY_NUMBERS, JSON_TEXT])
-        self.page.expect("p.warning", "1 value could not be decoded. Schema 2: you may not read the topic _schemas.")
+        self.search("ana")
+        self.page.expect("[role=status]", "1 value could be searched only as bytes. "
+                         "The first bytes may name schema 2, but you may not read the topic _schemas.")
         request = json.dumps({"format": "FIELD_NUMBERS", "values": ["CAE="]})
         for password in ("", "a wrong password"):
             stranger = Client(self.cluster.port("http"), password, "guest")
