@@ -10,7 +10,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GRE
 endif()
 add_library(jangada_client_admin OBJECT
   admin/auth.cc admin/backup.cc admin/cluster.cc admin/cluster_config.cc admin/maintenance.cc admin/partition_states.cc
-  admin/queues.cc admin/quotas.cc admin/recovery.cc admin/security.cc admin/transactions.cc admin/trash.cc)
+  admin/preview.cc admin/queues.cc admin/quotas.cc admin/recovery.cc admin/security.cc admin/transactions.cc admin/trash.cc)
 target_link_libraries(jangada_client_admin PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)

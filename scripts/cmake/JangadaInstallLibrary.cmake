@@ -36,7 +36,7 @@ install(FILES ${CMAKE_BINARY_DIR}/package/jangada-config.cmake ${CMAKE_BINARY_DI
   DESTINATION ${package_folder})
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/jangada DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} FILES_MATCHING PATTERN "*.h")
 # What clients need; the others are between nodes.
-foreach(proto common log admin group auth backup cluster_config maintenance mirror queue quota recovery security status transaction trash)
+foreach(proto common log admin group auth backup cluster_config maintenance mirror preview queue quota recovery security status transaction trash)
   install(FILES ${CMAKE_SOURCE_DIR}/proto/jangada/v1/${proto}.proto
     DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada/proto/jangada/v1)
 endforeach()

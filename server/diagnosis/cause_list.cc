@@ -9,7 +9,6 @@ namespace jangada::diagnosis {
 namespace {
 
 constexpr size_t kMaxListed = 6;
-constexpr size_t kMaxShownBytes = 64;
 /// An older time is shown with its date.
 constexpr int64_t kRecentMs = int64_t{12} * 3'600'000;
 
@@ -82,13 +81,13 @@ std::string CauseList::TimeAgo(int64_t ago_ms) const {
          (utc_offset_minutes_ ? "" : " UTC");
 }
 
-std::string Shown(const std::string& name) {
-  std::string shown = name.substr(0, kMaxShownBytes);
+std::string Shown(const std::string& name, size_t max_bytes) {
+  std::string shown = name.substr(0, max_bytes);
   const auto is_odd = [](unsigned char c) {
     return c < ' ' || c > '~' || c == '{' || c == '|' || c == '}';
   };
   std::ranges::replace_if(shown, is_odd, '?');
-  return name.size() > kMaxShownBytes ? shown + "..." : shown;
+  return name.size() > max_bytes ? shown + "..." : shown;
 }
 
 std::string Listed(std::vector<std::string> items) {

@@ -46,7 +46,7 @@ class CauseList {
 };
 
 /// A name that a client chose: cut, and without what a terminal or a Finding would interpret.
-std::string Shown(const std::string& name);
+std::string Shown(const std::string& name, size_t max_bytes = 64);
 /// "a", "a and b", "a, b and c"; of a long list the beginning and "and 12 more".
 std::string Listed(std::vector<std::string> items);
 /// "node 3", "nodes 2 and 3"
@@ -73,6 +73,7 @@ void FindGroupCauses(const Assessment& all, CauseList& causes);
 void FindQueueCauses(const Assessment& all, CauseList& causes);
 void FindMirrorCauses(const Assessment& all, CauseList& causes);
 void FindQuotaCauses(const Assessment& all, CauseList& causes);
+void FindUnmatchedRules(const Evidence& evidence, CauseList& causes);
 void FindOnlySeedNodes(const Assessment& all, CauseList& causes);
 void FindNodesBeyondCaller(const Assessment& all, CauseList& causes);
 

@@ -105,6 +105,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
     FindQueueCauses(all, causes);
     FindMirrorCauses(all, causes);
     FindQuotaCauses(all, causes);
+    FindUnmatchedRules(evidence, causes);
     FindOnlySeedNodes(all, causes);
     FindNodesBeyondCaller(all, causes);
   }

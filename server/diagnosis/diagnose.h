@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "jangada/v1/status.pb.h"
 
@@ -29,11 +30,19 @@ struct Probe {
   std::map<std::string, ListenerFault> listener_faults = {};  // by the listener's name
 };
 
+/// Stored denies, or quotas, that can match nothing.
+struct UnmatchedRuleSet {
+  int64_t count = 0;
+  std::vector<std::string> examples = {};  // the first few, described
+};
+
 struct Evidence {
   v1::NodeReport view;              // members and partitions are taken from this report
   std::map<int32_t, Probe> probes;  // by node
   int64_t now_ms = 0;
   std::optional<int32_t> utc_offset_minutes;
+  UnmatchedRuleSet unmatched_denies = {};
+  UnmatchedRuleSet unmatched_quotas = {};
 };
 
 v1::GetStatusResponse Diagnose(const Evidence& evidence);

@@ -182,6 +182,7 @@ GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
   AddTransactionService(router);
   AddQueueService(router);
   AddMirrorService(router);
+  AddPreviewService(router);
   if (options.security != nullptr) {
     AddAuthService(router);
     AddSecurityService(router);

@@ -17,6 +17,7 @@ void AddAdminService(Router& router);
 void AddGroupService(Router& router);
 void AddTransactionService(Router& router);
 void AddMirrorService(Router& router);
+void AddPreviewService(Router& router);
 
 // REQUIRES: the part of GrpcServerOptions that the service calls is not null.
 void AddAuthService(Router& router);

@@ -23,6 +23,6 @@ jangada_library(jangada_oidc
 # What the APIs use: see security.h.
 jangada_library(jangada_security
   SOURCES audit_file.cc audit_log.cc login_throttle.cc oidc/providers.cc security.cc security_providers.cc
-    worker_pool.cc
+    security_checks.cc worker_pool.cc
   PUBLIC jangada_authentication jangada_oidc
   PRIVATE jangada_log jangada_thread_executor nlohmann_json::nlohmann_json)

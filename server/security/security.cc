@@ -37,10 +37,6 @@ std::vector<Operation> OperationsOn(ResourceType type) {
   }
 }
 
-bool IsAddress(const std::string& host) {
-  return AddressRange::Parse(CanonicalHost(host) + "/0").has_value();
-}
-
 }  // namespace
 
 Result<std::unique_ptr<Security>> Security::Open(SecurityOptions options) {
@@ -228,46 +224,14 @@ Status Security::Authorize(const Caller& caller, Operation operation, Resource r
 
 Status Security::CheckLoaded() const { return impl_->state.load() ? Status() : NotLoaded(); }
 
-std::string Security::WhyUnmatched(const Acl& acl) const {
-  if (!acl.principal.starts_with(kUserType) && !impl_->token_names.CanHaveGroup(acl.principal)) {
-    const std::vector<IssuerConfig>& issuers = impl_->options.issuers;
-    return "no client has the principal '" + acl.principal + "'; write User:NAME" +
-           (issuers.empty() ? "" : " or Group:" + issuers.front().prefix + "NAME");
-  }
-  if (const auto mistake = impl_->SubjectMistake(acl.principal)) return *mistake;
-  if (impl_->token_names.LooksLikePattern(acl.principal)) {
-    return "'" + acl.principal + "' is no pattern; only User:* stands for several, so name a group";
-  }
-  if (AddressRange::Parse(acl.host)) {
-    if (acl.set_as_range || acl.permission == Permission::kDeny) return "";
-    return "it was stored before the cluster knew ranges; set it again, or delete it";
-  }
-  if (acl.host == kWildcard || IsAddress(acl.host)) return "";
-  return "no client has the host '" + acl.host +
-         "'; give an IP address, a range such as 10.0.0.0/8, or *";
-}
-
-Status Security::CheckNewAcl(const Acl& acl) const {
-  TRY(CheckAcl(acl));
-  Acl stored = acl;
-  stored.set_as_range = true;
-  std::string why = WhyUnmatched(stored);
-  // Kafka stores allows for host names and for other types of principals, which open nothing.
-  // With a provider, such an allow for a group is a slip.
-  const bool is_slip = trusts_providers() && (acl.principal.starts_with(kGroupType) ||
-                                              impl_->token_names.LooksLikePattern(acl.principal));
-  const bool as_in_kafka =
-      acl.permission == Permission::kAllow && !is_slip && !impl_->SubjectMistake(acl.principal) &&
-      (acl.host.find('/') == std::string::npos || AddressRange::Parse(acl.host));
-  if (why.empty() || as_in_kafka) return {};
-  return Error{ErrorCode::kInvalidArgument, std::move(why)};
-}
-
-Status Security::CheckNewUser(std::string_view name) const {
-  if (!impl_->token_names.IsReserved(name)) return {};
-  return Invalid(
-      "names with this prefix belong to an identity provider's tokens, which need no user; "
-      "give such a name an ACL, or choose another");
+std::vector<Operation> Security::ClusterRightsLost(const Caller& caller, const AclSet& next) const {
+  if (impl_->IsExempt(caller)) return {};
+  std::vector<Operation> lost = OperationsOn(ResourceType::kCluster);
+  std::erase_if(lost, [&](Operation operation) {
+    return !Allows(caller, operation, Resource::Cluster()) ||
+           impl_->IsAllowed(next.Decide(caller, operation, Resource::Cluster()));
+  });
+  return lost;
 }
 
 // ---- the rest ----

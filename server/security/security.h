@@ -27,6 +27,7 @@
 
 namespace jangada::server::security {
 
+class AclSet;
 class SaslExchange;
 class SecurityAdmin;
 struct SecurityState;
@@ -149,10 +150,19 @@ class Security {
                    std::string_view action);
   /// kUnavailable until users and ACLs are loaded: a list filtered before that would look empty.
   Status CheckLoaded() const;
-  /// Why no client can match the ACL, and what to do; empty: one can.
+  /// The operations on the cluster that the caller is allowed now, and would not be under `next`.
+  std::vector<Operation> ClusterRightsLost(const Caller& caller, const AclSet& next) const;
+
+  // ---- mistakes in ACLs and names; an ACL that is stored already passes both checks ----
+
+  /// Why no request can match the ACL, and what to do; empty: one can.
   std::string WhyUnmatched(const Acl& acl) const;
-  /// As CheckAcl, and refuses what would silently not do what it says.
+  /// The same for a user's name, without "User:". The user need not exist yet.
+  std::string WhyNoUserIsNamed(std::string_view name) const;
+  /// For both APIs. As CheckAcl, and refuses a deny for a client that cannot exist.
   Status CheckNewAcl(const Acl& acl) const;
+  /// For the gRPC API. As CheckNewAcl, and refuses every ACL that no request can match.
+  Status CheckCanMatch(const Acl& acl) const;
   /// Refuses a name that is reserved for a provider's tokens.
   Status CheckNewUser(std::string_view name) const;
 
@@ -180,6 +190,9 @@ class Security {
  private:
   struct Impl;
   explicit Security(std::unique_ptr<Impl> impl);
+  /// The part of WhyUnmatched that concerns the type of the principal, subjects and the host.
+  std::string WhyNoClient(const Acl& acl) const;
+
   std::unique_ptr<Impl> impl_;
 };
 

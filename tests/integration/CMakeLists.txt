@@ -38,6 +38,7 @@ jangada_python_test(second_cluster_test FILE second_cluster_test.py::RefusalTest
 jangada_python_test(second_cluster_variants_test FILE second_cluster_test.py::VariantsTest LABELS integration extended)
 
 jangada_python_test(consent_test LABELS integration)
+jangada_python_test(node_rules_test LABELS integration)
 jangada_python_test(consume_pipe_test LABELS integration extended)
 
 foreach(case Growth Bulk Shrink Replacement)

@@ -23,13 +23,14 @@ class OpenNodeTest(ClusterCase):
         kept = self.acls("allow bob --topic t --operation DescribeConfigs")
         for line, sentence in {
                 "allow a --operation read": "name a resource",
-                "allow a --topic t --group g --operation write": "--group needs an --operation among",
+                "allow a --topic t --group g --operation write": "'write' is no operation on a group",
+                "allow a --topic t": "--topic needs an --operation",
                 "allow a --topic t --operation reed": "not 'reed'",
                 "allow a --topic t --consumer": "needs --group",
-                "allow a --topic shop.* --producer": "--prefixed",
+                "allow a --topic shop.* --producer": "in a prefixed ACL",
                 "deny a --topic * --prefixed --operation all": "is not a pattern",
-                "deny user:a --topic t --operation all": "write NAME or User:NAME",
-                "deny a --topic t --operation all --host db.example.com": "an IP address or a range",
+                "deny user:a --topic t --operation all": "write User:NAME",
+                "deny a --topic t --operation all --host db.example.com": "give an IP address, a range",
                 "deny a --topic t --operation all --host 10.0.0.0/33": "no client has the host",
                 "deny /O=x/CN=a --topic t --operation all": "probably 'CN=a,O=x'",
                 "delete": "give --all",

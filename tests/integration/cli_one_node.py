@@ -104,7 +104,7 @@ class OneNodeTest(CliTest):
         self.assertEqual(described["configs"], {"retention.bytes": "9"})
         self.assertEqual(len(described["partitions"]), 3)
         self.refused(2, "nothing to alter", "topic", "alter", name)
-        self.refused(2, "the new number must be greater", "topic", "alter", name, "--partitions", "2")
+        self.refused(2, "the number cannot be reduced", "topic", "alter", name, "--partitions", "2")
         self.refused(2, "retention.ms", "topic", "alter", name, "--set", "retention.m=5")
 
     def test_topic_trim_by_offset_time_and_end(self):

@@ -79,7 +79,7 @@ class DefaultRetentionTest(ClusterCase):
             return str(Cli(cluster.address(1)).on_a_terminal(*words, typed=b"n\n").out)
         cluster.run("config", "set", "topics.default_retention_ms=7")
         self.assertIn("the last 7ms, and delete about 1 of its 1 record", answer_no(cluster.admin))
-        self.assertIn("cannot read topics.default_retention_ms", answer_no(owner))
+        self.assertIn("the last 7ms, and delete about 1 of its 1 record", answer_no(owner))
         for who in (cluster.admin, owner):  # without a terminal
             self.assertIn("--yes", Cli(cluster.address(1)).run(*who.options(), "topic", "alter", "events", "--reset",
                                                                "retention.ms").err)

@@ -83,7 +83,8 @@ class MistakesTest(CliTest):
 
     def test_no_partitions_and_fewer_partitions(self):
         self.refused(2, "--partitions must be a whole number from 1 on, not '0'", "topic", "create", "t", "--partitions", "0")
-        self.refused(2, "the new number must be greater", "topic", "alter", "alive", "--partitions", "1")
+        self.table("topic create", "two-partitions", "--partitions", "2")
+        self.refused(2, "the number cannot be reduced", "topic", "alter", "two-partitions", "--partitions", "1")
 
     def test_more_replicas_than_nodes(self):
         self.refused(2, "4 replicas need as many nodes, but only 3 are up: ask for fewer replicas or start more nodes",

@@ -406,7 +406,7 @@ class RollingUpgradeTest(UpgradeTest):
     def change_something(self, name: str) -> None:
         """Whatever runs, the records of such changes must be known to all."""
         self.do("topic", "create", name, "--partitions", "2", "--replicas", "2")
-        self.do("topic", "alter", name, "--set", "retention.ms=1000000")
+        self.do("topic", "alter", name, "--set", "retention.ms=1000000", "--yes")  # an older node gives no estimate
         self.do("partition", "move", name, "0", "--replicas", "1,2,3", "--wait")
         self.do("partition", "move", name, "0", "--replicas", "2,3", "--wait")
         self.do("topic", "delete", name, "--yes")

@@ -1,16 +1,14 @@
 #include "client/cli/commands/erasing_changes.h"
 
 #include <algorithm>
-#include <map>
+#include <array>
 #include <optional>
 #include <vector>
 
 #include "client/admin/cluster_config.h"
 #include "client/admin/maintenance.h"
-#include "client/admin/queues.h"
+#include "client/admin/preview.h"
 #include "client/admin/trash.h"
-#include "client/cli/input/internal_topics.h"
-#include "client/cli/input/retention.h"
 #include "client/cli/parser/values.h"
 
 namespace jangada::client {
@@ -29,84 +27,20 @@ int64_t CountTimeoutMs(const Context& context) {
 
 // ---- topics ----
 
-/// One offset for each partition.
-Result<std::vector<OffsetAnswer>> OffsetsAt(const Context& context, const TopicView& topic,
-                                            OffsetQuery::At at, int64_t time_ms = 0) {
-  std::vector<OffsetQuery> queries(topic.partitions.size(), {.at = at, .timestamp_ms = time_ms});
-  for (size_t i = 0; i < queries.size(); ++i) {
-    queries[i].where = {topic.name, static_cast<int32_t>(i)};
-  }
-  return context.client.ListOffsets(std::move(queries), CountTimeoutMs(context));
+/// The node's warnings. Where it gives no estimate, being older or too slow, `otherwise`.
+Result<std::string> WarningsOr(Result<std::string> preview, std::string otherwise) {
+  if (preview.ok()) return preview;
+  const ErrorCode code = preview.error().code;
+  if (code == ErrorCode::kUnsupportedVersion || code == ErrorCode::kTimeout) return otherwise;
+  return preview;
 }
 
-/// Of each partition its largest replica, among the nodes that tell.
-std::map<TopicPartition, int64_t> SizesAt(const Context& context,
-                                          const std::vector<NodeView>& nodes) {
-  std::map<TopicPartition, int64_t> sizes;
-  MaintenanceCalls calls(context.client, CountTimeoutMs(context));
-  for (const NodeView& node : nodes) {
-    if (!node.live || node.grpc_address.empty()) continue;
-    const auto replicas = calls.DescribeReplicas(node);
-    if (!replicas.ok()) continue;
-    for (const auto& [where, bytes] : replicas->bytes) sizes[where] = std::max(sizes[where], bytes);
-  }
-  return sizes;
-}
-
-struct Loss {
-  int64_t records = 0;
-  int64_t of = 0;
-  bool is_upper_bound = false;  // the size of some partition is not known
-};
-
-Result<Loss> CountLoss(const Context& context, const TopicsView& view, const Retention& limits) {
-  using At = OffsetQuery::At;
-  const TopicView& topic = view.topics.front();
-  TRY_ASSIGN(const auto starts, OffsetsAt(context, topic, At::kEarliest));
-  TRY_ASSIGN(const auto ends, OffsetsAt(context, topic, At::kLatest));
-  std::vector<OffsetAnswer> kept = starts;
-  if (limits.ms >= 0) {
-    const int64_t oldest_ms = std::max<int64_t>(WallNowUs() / 1000 + kSoonMs - limits.ms, 0);
-    TRY_ASSIGN(kept, OffsetsAt(context, topic, At::kTimestamp, oldest_ms));
-  }
-  std::map<TopicPartition, int64_t> sizes;
-  if (limits.bytes >= 0) sizes = SizesAt(context, view.nodes);
-  Loss loss;
-  for (size_t i = 0; i < starts.size(); ++i) {
-    const int64_t records = ends[i].offset - starts[i].offset;
-    int64_t lost = kept[i].offset < 0 ? records : kept[i].offset - starts[i].offset;
-    if (limits.bytes >= 0 && lost < records) {
-      const auto size = sizes.find({topic.name, static_cast<int32_t>(i)});
-      loss.is_upper_bound = loss.is_upper_bound || size == sizes.end();
-      lost = size == sizes.end()
-                 ? records
-                 : std::max(lost, RecordsBeyond(limits.bytes, records, size->second));
-    }
-    loss.records += std::min(lost, records);
-    loss.of += records;
-  }
-  return loss;
-}
-
-/// A delayed job was accepted because it is due within the present retention. Nodes do not tell the
-/// due dates, so any shorter retention may be too short.
-Status ConfirmDelayedJobsAtRisk(const Context& context, const std::string& topic,
-                                const Retention& limits) {
-  if (limits.ms < 0) return {};
-  const auto listed =
-      QueueCalls{.client = context.client, .timeout_ms = CountTimeoutMs(context)}.List();
-  if (!listed.ok()) return {};
-  int64_t delayed = 0;
-  for (const auto& queue : listed->queues()) {
-    for (const v1::QueueBacklog& backlog : queue.topics()) {
-      if (backlog.topic() == topic) delayed += backlog.delayed();
-    }
-  }
-  if (delayed == 0) return {};
-  return ConfirmLoss(context, "let " + topic + " keep only " + LimitsText(limits) +
-                                  ", which deletes those of its " +
-                                  Counted(delayed, "delayed job") +
-                                  " that are due later than that?");
+/// For want of an estimate: whether a setting is among those that can delete records.
+bool ConcernsRetention(const ConfigChanges& changes) {
+  return std::ranges::any_of(
+      std::array{"cleanup.policy", "retention.bytes", "retention.ms"}, [&changes](const char* key) {
+        return changes.set.contains(key) || std::ranges::count(changes.reset, key) > 0;
+      });
 }
 
 // ---- options ----
@@ -195,55 +129,42 @@ Status ConfirmCompaction(const Context& context, const std::string& topic) {
 
 Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                            const ConfigChanges& changes) {
-  const auto is_changed = [&changes](const std::string& key) {
-    return changes.set.contains(key) || std::ranges::count(changes.reset, key) > 0;
-  };
-  const bool changes_policy = is_changed("cleanup.policy");
-  const bool may_delete =
-      changes_policy || is_changed("retention.ms") || is_changed("retention.bytes");
-  if (context.assume_yes || !may_delete) return {};
-  TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({topic}, context.timeout_ms));
-  if (view.topics.empty()) return {};
-  if (changes_policy && view.topics.front().configs_hidden) {
-    return ConfirmLoss(context,
-                       "the retention of " + topic + " is hidden from you, and may delete " +
-                           ItsRecords(CountRecords(context, topic)) + " permanently; go on?");
-  }
-  if (StartsCompaction(view.topics.front(), changes)) TRY(ConfirmCompaction(context, topic));
-  const std::optional<Retention> limits = TightenedLimits(view.topics.front(), changes);
-  if (!limits) return {};
-  const Result<Loss> loss = CountLoss(context, view, *limits);
-  if (loss.ok() && loss->records == 0) return ConfirmDelayedJobsAtRisk(context, topic, *limits);
-  const std::string how_many = !loss.ok() ? "an unknown number of its records"
-                                          : (loss->is_upper_bound ? "up to " : "about ") +
-                                                Grouped(loss->records) + " of its " +
-                                                Counted(loss->of, "record");
-  return ConfirmLoss(context, "let " + topic + " keep only " + LimitsText(*limits) +
-                                  ", and delete " + how_many + " permanently?");
+  if (context.assume_yes) return {};
+  const PreviewCalls preview{context.client, context.timeout_ms};
+  const std::string worst =
+      "The node gives no estimate, so this may delete all records of " + topic + " permanently.";
+  TRY_ASSIGN(const std::string warnings, WarningsOr(preview.AlterTopicConfigs(topic, changes),
+                                                    ConcernsRetention(changes) ? worst : ""));
+  return warnings.empty() ? Status() : ConfirmLoss(context, warnings + " Go on?");
 }
 
 Result<ConfigChanges> ResolveRetentionReset(const Context& context, const std::string& topic,
                                             ConfigChanges changes) {
   const std::string key = "retention.ms";
   if (context.assume_yes || std::ranges::count(changes.reset, key) == 0 ||
-      changes.set.contains(key) || IsInternalTopic(topic)) {
+      changes.set.contains(key)) {
     return changes;
   }
-  const Result<ConfigView> config = context.client.DescribeConfig(0, CountTimeoutMs(context));
-  if (!config.ok()) {
-    const Result<int64_t> records = CountRecords(context, topic);
-    if (records.ok() && *records == 0) return changes;
-    TRY(ConfirmLoss(context, "cannot read topics.default_retention_ms, which " + topic +
-                                 " gets if it is set, and which may delete " + ItsRecords(records) +
-                                 " permanently; go on?"));
-    return changes;
-  }
-  for (const ConfigView::Option& option : config->options) {
-    if (option.key != "topics.default_retention_ms" || option.value.empty()) continue;
-    std::erase(changes.reset, key);
-    changes.set[key] = option.value;
-  }
+  const auto answer = PreviewCalls{context.client, context.timeout_ms}.DefaultRetentionMs(topic);
+  const std::optional<int64_t> default_ms = answer.ok() ? *answer : std::nullopt;
+  if (!default_ms) return changes;
+  std::erase(changes.reset, key);
+  changes.set[key] = std::to_string(*default_ms);
   return changes;
+}
+
+Status ConfirmGrowth(const Context& context, const std::string& topic, int32_t partitions) {
+  if (context.assume_yes) return {};
+  const PreviewCalls preview{context.client, context.timeout_ms};
+  const std::string worst = "The node does not say whether the records of " + topic +
+                            " have keys, which more partitions would move. This cannot be undone.";
+  TRY_ASSIGN(const std::string warnings,
+             WarningsOr(preview.CreatePartitions(topic, partitions), worst));
+  if (warnings.empty()) return {};
+  if (MayAsk(context)) return Confirm(context, warnings + " Go on?");
+  return Error{ErrorCode::kFailedPrecondition,
+               "nothing was done, because there is no terminal to ask \"" + warnings +
+                   " Go on?\"; give --yes to confirm"};
 }
 
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes) {

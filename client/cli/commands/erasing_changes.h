@@ -1,6 +1,6 @@
-// The questions before a change of settings that would delete data. Without a terminal such a
-// change is refused, and with --yes nothing is even looked up. Where the loss cannot be counted,
-// the question says so: a cluster in trouble must still take the change.
+// The questions before a change of settings that would delete data or move keys. Without a terminal
+// such a change is refused, and with --yes nothing is even looked up. Where the loss cannot be
+// counted, the question says so: a cluster in trouble must still take the change.
 #pragma once
 
 #include <string>
@@ -12,15 +12,18 @@ namespace jangada::client {
 /// Before a topic is compacted for the first time. kFailedPrecondition: it was not confirmed.
 Status ConfirmCompaction(const Context& context, const std::string& topic);
 
-/// Compaction, or retention by age or size that deletes records at once. The same error.
+/// Asks if the node warns of the change, or gives no estimate. The same error, or the node's
+/// refusal.
 Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                            const ConfigChanges& changes);
 
-/// `changes` with the value of topics.default_retention_ms in place of a reset of retention.ms, so
-/// that ConfirmTopicChanges asks about what will happen. Asks itself if the caller cannot read that
-/// option. The same error.
+/// `changes` with the value of topics.default_retention_ms in place of a reset of retention.ms. The
+/// change may go to an older node, which would not apply the default that the estimate assumes.
 Result<ConfigChanges> ResolveRetentionReset(const Context& context, const std::string& topic,
                                             ConfigChanges changes);
+
+/// Before a topic whose records have keys gets more partitions. Errors as of ConfirmTopicChanges.
+Status ConfirmGrowth(const Context& context, const std::string& topic, int32_t partitions);
 
 /// Options that erase topics in the trash, or the offsets of groups. The same error.
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes);

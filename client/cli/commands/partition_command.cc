@@ -6,6 +6,7 @@
 
 #include "client/cli/balance/moves.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/node_warnings.h"
 #include "client/cli/context.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
@@ -111,6 +112,9 @@ Status FollowMove(const Context& context, const MoveOptions& options) {
 }
 
 Status MovePartition(const Context& context, const MoveOptions& options) {
+  TRY(ConfirmIfWarned(context, "this drops replicas", [&](const PreviewCalls& preview) {
+    return preview.MovePartition(options.where, options.replicas);
+  }));
   TRY(context.client.MovePartition(options.where, options.replicas, context.timeout_ms));
   const std::string nodes = JoinNumbers(options.replicas);
   if (options.wait) {
@@ -136,9 +140,10 @@ Command MoveRow() {
   return {.name = "move",
           .about = "Move a partition to other nodes",
           .more =
-              "They may be more or fewer than before. The new replicas are filled first; the "
-              "partition stays available for writes and reads. With --wait a --timeout bounds the "
-              "wait; without one it lasts until the move is done.",
+              "They may be more or fewer than before; on a terminal it asks before it drops "
+              "replicas. The new replicas are filled first; the partition stays available for "
+              "writes and reads. With --wait a --timeout bounds the wait; without one it lasts "
+              "until the move is done.",
           .arguments = {TopicArgument(&options->where.topic),
                         PartitionArgument(&options->where.partition)},
           .options = {{.names = "--replicas",

@@ -41,10 +41,6 @@ Result<QuotaView> EntityOf(const QuotaArguments& given) {
   if (given.default_client && !given.client_id.empty()) {
     return QuotaMistake("give --for-client or --default-client, not both");
   }
-  if (given.user.starts_with("Group:")) {
-    return QuotaMistake(
-        "quotas know no groups; name a user, such as oidc:alice, or give --default-user");
-  }
   if (!IsUtf8(given.user) || !IsUtf8(given.client_id)) {
     return QuotaMistake("the user and the client id must be UTF-8");
   }

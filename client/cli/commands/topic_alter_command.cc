@@ -69,38 +69,46 @@ Status CheckNodesTakePartitions(const std::vector<NodeView>& nodes, int32_t repl
                    "--partitions"};
 }
 
+struct NumberChanges {
+  bool grows = false;  // it gets more partitions
+  ReplicaChange replicas = {};
+};
+
 /// Finds what would refuse the new numbers, before the settings or the replicas have changed.
-Result<ReplicaChange> PrepareNumbers(const Context& context, const AlterOptions& options,
+Result<NumberChanges> PrepareNumbers(const Context& context, const AlterOptions& options,
                                      const ConfigChanges& changes) {
-  if (options.partitions == 0 && options.replicas == 0) return ReplicaChange{};
+  if (options.partitions == 0 && options.replicas == 0) return NumberChanges{};
   TRY_ASSIGN(TopicsView view, context.client.DescribeTopics(options.topics, context.timeout_ms));
   TopicView& topic = view.topics.at(0);
-  if (options.partitions > 0 && (topic.is_mirror || IsInternalTopic(topic.name))) {
+  const bool grows = options.partitions > std::ssize(topic.partitions);
+  if (grows && (topic.is_mirror || IsInternalTopic(topic.name))) {
     // The node refuses this, and says why.
     TRY(context.client.CreatePartitions(topic.name, options.partitions, context.timeout_ms));
   }
-  if (options.partitions > 0 && options.partitions <= std::ssize(topic.partitions)) {
+  if (options.partitions > 0 && options.partitions < std::ssize(topic.partitions)) {
     return Error{ErrorCode::kInvalidArgument,
                  "topic '" + topic.name + "' has " +
                      Counted(std::ssize(topic.partitions), "partition") +
-                     ": the new number must be greater"};
+                     ": the number cannot be reduced"};
   }
   const bool changes_more = options.replicas > 0 || !changes.set.empty() || !changes.reset.empty();
-  if (options.partitions > 0 && changes_more) {
+  if (grows && changes_more) {
     const int32_t replicas = options.replicas > 0 ? options.replicas : topic.replication_factor;
     TRY(CheckNodesTakePartitions(view.nodes, replicas));
   }
-  if (options.replicas == 0) return ReplicaChange{};
+  if (grows) TRY(ConfirmGrowth(context, topic.name, options.partitions));
+  if (options.replicas == 0) return NumberChanges{.grows = grows};
   for (const std::string& key : changes.reset) topic.configs.erase(key);
   for (const auto& [key, value] : changes.set) topic.configs[key] = value;
-  return PrepareReplicaChange(context, view.topics, options.replicas);
+  TRY_ASSIGN(ReplicaChange replicas, PrepareReplicaChange(context, view.topics, options.replicas));
+  return NumberChanges{.grows = grows, .replicas = std::move(replicas)};
 }
 
 Status AlterOne(const Context& context, const AlterOptions& options) {
   const std::string& name = options.topics.front();
   ConfigChanges changes{.set = {}, .reset = options.reset};
   TRY_ASSIGN(changes.set, ParseTopicSettings(options.set));
-  TRY_ASSIGN(const ReplicaChange replica_change, PrepareNumbers(context, options, changes));
+  TRY_ASSIGN(const NumberChanges numbers, PrepareNumbers(context, options, changes));
   Words done;
   if (!changes.set.empty() || !changes.reset.empty()) {
     TRY_ASSIGN(const ConfigChanges resolved, ResolveRetentionReset(context, name, changes));
@@ -118,11 +126,13 @@ Status AlterOne(const Context& context, const AlterOptions& options) {
   // First, so that new partitions begin with the new number, and an interrupted command can be
   // repeated.
   if (options.replicas > 0) {
-    TRY(note(AlterReplicas(context, replica_change, options.limits),
+    TRY(note(AlterReplicas(context, numbers.replicas, options.limits),
              Counted(options.replicas, "replica")));
   }
   if (options.partitions > 0) {
-    TRY(note(context.client.CreatePartitions(name, options.partitions, context.timeout_ms),
+    TRY(note(numbers.grows
+                 ? context.client.CreatePartitions(name, options.partitions, context.timeout_ms)
+                 : Status(),
              Counted(options.partitions, "partition")));
   }
   const auto given = [](int32_t count) { return count > 0 ? std::optional(count) : std::nullopt; };
@@ -178,11 +188,11 @@ Command AlterTopicRow() {
       .about = "Change a topic's settings, its number of partitions or of replicas",
       .more =
           "Settings change all together or not at all. The number of partitions cannot be "
-          "reduced; when it rises, keys may belong to other partitions than before. With "
-          "--replicas the command returns when every partition has so many, spread over racks and "
-          "nodes; the topic serves throughout. Times and sizes take units, such as 7d or 1GiB. On "
-          "a terminal it asks before it drops replicas. Before a setting deletes records it asks, "
-          "or needs --yes. "
+          "reduced. More partitions move keys, so if the records have keys it asks, or needs "
+          "--yes. With --replicas the command returns when every partition has so many, spread "
+          "over racks and nodes; the topic serves throughout. Times and sizes take units, such as "
+          "7d or 1GiB. On a terminal it asks before it drops replicas. Before a setting deletes "
+          "records it asks, or needs --yes. "
           "Settings, replicas and partitions change in that order. If the cluster refuses a later "
           "step, as for a missing right, the earlier steps stay, and the error names them.",
       .arguments = {{.names = "TOPIC",

@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/node_warnings.h"
 #include "client/cli/commands/user_clean_command.h"
 #include "client/cli/context.h"
 #include "client/cli/output/security_json.h"
@@ -70,7 +71,10 @@ Status SetPassword(const Context& context, UserArguments given) {
 
 Status DeleteUser(const Context& context, const std::string& given) {
   TRY_ASSIGN(const std::string name, UserName(given));
-  TRY(Confirm(context, "Delete user " + name + "?"));
+  const std::string warnings =
+      WarningsFor(context, "this is your own user",
+                  [&name](const PreviewCalls& preview) { return preview.DeleteUser(name); });
+  TRY(Confirm(context, warnings + "Delete user " + name + "?"));
   TRY(UserCallsOf(context).DeleteUser(name));
   return Answer(context, json::ChangedUser(name),
                 "deleted user " + name + "; ACLs that name it stay until `jangada acl delete`");

@@ -1,6 +1,5 @@
 #include "client/cli/input/acl_arguments.h"
 
-#include <arpa/inet.h>
 #include <strings.h>
 
 #include <algorithm>
@@ -17,35 +16,19 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-Words OperationsOn(const std::string& type) {
-  if (type == "topic") {
-    return {"all",          "read",  "write",    "create",
-            "delete",       "alter", "describe", "describe-configs",
-            "alter-configs"};
-  }
-  if (type == "group")
-    return {"all", "read", "delete", "describe", "describe-configs", "alter-configs"};
-  if (type == "transactional-id") return {"all", "write", "describe"};
-  return {"all",           "create",          "alter",
-          "describe",      "cluster-action",  "describe-configs",
-          "alter-configs", "idempotent-write"};
-}
-
 /// Also takes Kafka's spellings: DescribeConfigs, DESCRIBE_CONFIGS.
 Result<std::string> OperationOf(const std::string& given) {
   const auto letters = [](std::string word) {
     std::erase_if(word, [](char letter) { return letter == '-' || letter == '_'; });
     return LowerCase(word);
   };
-  std::set<std::string> known;
-  for (const char* type : {"topic", "cluster"}) {
-    for (const std::string& operation : OperationsOn(type)) {
-      if (letters(operation) == letters(given)) return operation;
-      known.insert(operation);
-    }
+  const Words known = {"all",    "alter",    "alter-configs",    "cluster-action",   "create",
+                       "delete", "describe", "describe-configs", "idempotent-write", "read",
+                       "write"};
+  for (const std::string& operation : known) {
+    if (letters(operation) == letters(given)) return operation;
   }
-  return Invalid("--operation must be one of " + Joined(Words(known.begin(), known.end()), ", ") +
-                 ", not '" + given + "'");
+  return Invalid("--operation must be one of " + Joined(known, ", ") + ", not '" + given + "'");
 }
 
 /// The shorthands are those of kafka-acls. One empty word: none was given.
@@ -113,48 +96,6 @@ Status CheckWords(const AclArguments& given) {
   return {};
 }
 
-bool IsAddress(const std::string& host) {
-  in6_addr address{};
-  return inet_pton(AF_INET, host.c_str(), &address) == 1 ||
-         inet_pton(AF_INET6, host.c_str(), &address) == 1;
-}
-
-Status CheckName(const AclView& acl) {
-  const std::string& name = acl.resource_name;
-  if (name == "*" && acl.pattern_type == "literal") return {};
-  if (name.ends_with('*')) {
-    return Invalid("'" + name +
-                   "' is not a pattern; give '*' alone for all, or the beginning of the names with "
-                   "--prefixed");
-  }
-  const auto is_legal = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
-  };
-  if (acl.resource_type != "topic" || std::ranges::all_of(name, is_legal)) return {};
-  return Invalid("no topic can be named '" + name +
-                 "'; names have letters, digits, '.', '_' and '-'");
-}
-
-Status CheckCanApply(const AclView& acl) {
-  if (acl.resource_type.empty())
-    return Invalid("name a resource with --topic, --group, --transactional-id or --cluster");
-  const Words operations = OperationsOn(acl.resource_type);
-  if (std::ranges::find(operations, acl.operation) == operations.end()) {
-    return Invalid("--" + acl.resource_type + " needs an --operation among " +
-                   Joined(operations, ", "));
-  }
-  const std::string type = acl.principal.substr(0, acl.principal.find(':') + 1);
-  if ((type != "User:" && type != "Group:") || acl.principal == type) {
-    return Invalid("nobody has the principal '" + acl.principal +
-                   "'; write NAME or User:NAME, or a token's group as in Group:oidc:NAME");
-  }
-  if (acl.host != "*" && !IsAddress(acl.host.substr(0, acl.host.find('/')))) {
-    return Invalid("--host takes an IP address or a range such as 10.0.0.0/8, not '" + acl.host +
-                   "'");
-  }
-  return CheckName(acl);
-}
-
 Result<std::vector<AclView>> Combinations(const AclArguments& given) {
   TRY(CheckWords(given));
   // Taking a role away must not lift a denial.
@@ -197,7 +138,9 @@ Result<std::vector<AclView>> AclsOf(const AclArguments& given) {
   }
   for (AclView& acl : acls) {
     if (acl.host.empty()) acl.host = "*";
-    TRY(CheckCanApply(acl));
+    if (acl.resource_type.empty())
+      return Invalid("name a resource with --topic, --group, --transactional-id or --cluster");
+    if (acl.operation.empty()) return Invalid("--" + acl.resource_type + " needs an --operation");
   }
   return acls;
 }

@@ -1,6 +1,5 @@
 // From the words of `jangada acl` to ACLs or filters: every combination of principal, host,
-// resource and operation. An ACL that could never apply is refused, because its author would
-// believe that it does. Pure.
+// resource and operation. The node decides whether an ACL can apply. Pure.
 #pragma once
 
 #include <string>

@@ -1,7 +1,6 @@
 #include "client/cli/input/retention.h"
 
 #include <algorithm>
-#include <cmath>
 #include <vector>
 
 #include "client/cli/input/internal_topics.h"
@@ -19,10 +18,6 @@ constexpr int64_t kDefaultRetentionMs = 604'800'000;
 int64_t LimitOf(const Configs& configs, const std::string& key, int64_t by_default) {
   const auto found = configs.find(key);
   return found == configs.end() ? by_default : ParseInteger(Trimmed(found->second)).value_or(-1);
-}
-
-int64_t IfTighter(int64_t after, int64_t before) {
-  return after >= 0 && (before < 0 || after < before) ? after : -1;
 }
 
 }  // namespace
@@ -50,35 +45,6 @@ std::string RetentionText(const TopicView& topic) {
   if (limits->ms >= 0 && !topic.configs.contains("retention.ms"))
     text += " (retention.ms is the default)";
   return topic.is_mirror ? "as at the source; after a promotion, " + text : text;
-}
-
-std::optional<Retention> TightenedLimits(const TopicView& topic, const ConfigChanges& changes) {
-  Configs configs = topic.configs;
-  if (topic.configs_hidden) configs = {{"retention.ms", "-1"}};
-  const Retention before = RetentionOf(configs);
-  for (const std::string& key : changes.reset) configs.erase(key);
-  for (const auto& [key, value] : changes.set) configs[key] = value;
-  const Retention after = RetentionOf(configs);
-  const Retention tighter{IfTighter(after.ms, before.ms), IfTighter(after.bytes, before.bytes)};
-  return tighter == Retention() ? std::nullopt : std::optional(tighter);
-}
-
-bool StartsCompaction(const TopicView& topic, const ConfigChanges& changes) {
-  const auto after = changes.set.find("cleanup.policy");
-  if (topic.compacted || after == changes.set.end()) return false;
-  if (after->second.find("compact") == std::string::npos) return false;
-  const auto before = topic.configs.find("cleanup.policy");
-  if (!topic.awaits_compaction || before == topic.configs.end()) return true;
-  const auto deletes = [](const std::string& policy) {
-    return policy.find("delete") != std::string::npos;
-  };
-  return deletes(before->second) != deletes(after->second);
-}
-
-int64_t RecordsBeyond(int64_t limit_bytes, int64_t records, int64_t bytes) {
-  if (bytes <= limit_bytes) return 0;
-  const double share = static_cast<double>(bytes - limit_bytes) / static_cast<double>(bytes);
-  return static_cast<int64_t>(std::ceil(share * static_cast<double>(records)));
 }
 
 std::string LimitsText(const Retention& limits) {

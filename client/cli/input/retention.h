@@ -27,17 +27,6 @@ std::optional<Retention> RetentionInEffect(const TopicView& topic);
 /// say.
 std::string RetentionText(const TopicView& topic);
 
-/// Those limits that are tighter after the changes than before; nullopt: none is. A topic whose
-/// settings are hidden is taken to have had no limits.
-std::optional<Retention> TightenedLimits(const TopicView& topic, const ConfigChanges& changes);
-
-/// Whether the changes make a topic compact that does not yet. Where its settings are hidden:
-/// whether they may.
-bool StartsCompaction(const TopicView& topic, const ConfigChanges& changes);
-
-/// How many of a partition's records lie beyond `limit_bytes`, if all are equally large.
-int64_t RecordsBeyond(int64_t limit_bytes, int64_t records, int64_t bytes);
-
 /// "the last 7d", "1 GiB a partition", or both.
 std::string LimitsText(const Retention& limits);
 

@@ -1,47 +1,11 @@
 #include "client/cli/parser/values.h"
 
-#include <array>
-#include <cmath>
-#include <cstdio>
-
 #include "base/dates.h"
 
 namespace jangada::client {
 
-std::string BytesText(int64_t bytes) {
-  constexpr std::array<const char*, 4> kUnits{" B", " KiB", " MiB", " GiB"};
-  auto value = static_cast<double>(bytes);
-  size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < kUnits.size(); ++unit) value /= 1024;
-  const bool whole = value == std::floor(value);
-  return Fixed(value, whole ? 0 : 1) + kUnits[unit];
-}
-
-std::string DurationText(int64_t ms) {
-  if (ms % 1000 != 0) return std::to_string(ms) + "ms";
-  const int64_t seconds = ms / 1000;
-  if (seconds < 60) return std::to_string(seconds) + "s";
-  constexpr int64_t kDay = 86'400;
-  if (seconds > kDay && seconds % kDay == 0) return std::to_string(seconds / kDay) + "d";
-  std::string text;
-  if (seconds >= 3600) text += std::to_string(seconds / 3600) + "h";
-  if (seconds / 60 % 60 != 0) text += std::to_string(seconds / 60 % 60) + "m";
-  if (seconds % 60 != 0) text += std::to_string(seconds % 60) + "s";
-  return text;
-}
-
-std::string Fixed(double number, int digits) {
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), "%.*f", digits, number);
-  return text.data();
-}
-
 std::string TimeText(int64_t ms_since_1970) {
   return FormatUtc("%Y-%m-%dT%H:%M:%E3SZ", ms_since_1970);
-}
-
-std::string Counted(int64_t count, const std::string& noun) {
-  return Grouped(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 std::vector<std::string> PartsOf(std::string_view list) {

@@ -6,6 +6,7 @@ import { fromText, toBase64 } from "./bytes.js";
 import { button, h, muted, titleBar } from "./dom.js";
 import { input, openDialog } from "./form.js";
 import { count, plural } from "./format.js";
+import { changeUnlessWarned } from "./preview.js";
 import { Table } from "./table.js";
 
 const passwordFields = () =>
@@ -51,10 +52,18 @@ function deleteUser({ name, acls }) {
     text: ["Its clients are refused from then on.", acls > 0 && ` The ${plural(acls, "ACL")} for it will stay.`],
     action: "Delete",
     danger: true,
-    async submit() {
-      await call("Security/DeleteUser", { name });
-      return `Deleted user ${name}.`;
-    },
+    submit: (_, signal) =>
+      changeUnlessWarned(
+        "Security/DeleteUser",
+        { name },
+        {
+          signal,
+          title: `Delete user ${name}`,
+          action: "Delete anyway",
+          worst: "If you are signed in as this user, you lose all access.",
+          done: () => `Deleted user ${name}.`,
+        },
+      ),
   });
 }
 

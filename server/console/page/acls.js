@@ -1,17 +1,18 @@
 // The list of ACLs, and creating and deleting one.
 
-import { call } from "./api.js";
 import { badge, button, h, muted, show } from "./dom.js";
 import { input, onlyFor, openDialog, select } from "./form.js";
+import { changeUnlessWarned } from "./preview.js";
 import { Table } from "./table.js";
 
 const CLUSTER_NAME = "kafka-cluster";
-/** What means something on each type of resource. */
+const ON_CONFIGS = ["DESCRIBE_CONFIGS", "ALTER_CONFIGS"];
+/** What the form offers for each type of resource. */
 const OPERATIONS = {
-  TOPIC: ["READ", "WRITE", "DESCRIBE", "CREATE", "DELETE", "ALTER", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "ALL"],
-  GROUP: ["READ", "DESCRIBE", "DELETE", "ALL"],
+  TOPIC: ["READ", "WRITE", "DESCRIBE", "CREATE", "DELETE", "ALTER", ...ON_CONFIGS, "ALL"],
+  GROUP: ["READ", "DESCRIBE", "DELETE", ...ON_CONFIGS, "ALL"],
   TRANSACTIONAL_ID: ["WRITE", "DESCRIBE", "ALL"],
-  CLUSTER: ["DESCRIBE", "ALTER", "CREATE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "CLUSTER_ACTION", "ALL"],
+  CLUSTER: ["DESCRIBE", "ALTER", "CREATE", ...ON_CONFIGS, "CLUSTER_ACTION", "IDEMPOTENT_WRITE", "ALL"],
 };
 
 /** DESCRIBE_CONFIGS as the command line spells it: describe-configs. */
@@ -38,9 +39,12 @@ function createAcl() {
     ["PREFIXED", "The beginning of names"],
   ];
   const operation = select("Operation", "operation", choicesOf(OPERATIONS.TOPIC));
+  operation.control.required = true;
   type.addEventListener("change", () => {
+    const chosen = operation.control.value;
     const choices = choicesOf(OPERATIONS[type.control.value]);
     operation.control.replaceChildren(...choices.map(([value, text]) => h("option", { value }, text)));
+    operation.control.value = chosen; // none, if this type lacks it
   });
   openDialog({
     title: "Create an ACL",
@@ -58,11 +62,20 @@ function createAcl() {
       input("Host", "host", { required: true, value: "*", hint: "An IP address, a range such as 10.0.0.0/8, or *." }),
     ],
     action: "Create",
-    async submit({ user, host, resource_name = CLUSTER_NAME, pattern_type = "LITERAL", ...rest }) {
-      const principal = /^(User|Group):/.test(user.trim()) ? user.trim() : `User:${user.trim()}`;
+    async submit({ user, host, resource_name = CLUSTER_NAME, pattern_type = "LITERAL", ...rest }, signal) {
+      const principal = /^(User|Group):/i.test(user.trim()) ? user.trim() : `User:${user.trim()}`;
       const acl = { principal, host: host.trim(), resource_name: resource_name.trim(), pattern_type, ...rest };
-      await call("Security/CreateAcls", { acls: [acl] });
-      return `Created the ACL: ${sentenceOf(acl)}.`;
+      return changeUnlessWarned(
+        "Security/CreateAcls",
+        { acls: [acl] },
+        {
+          signal,
+          title: "Create an ACL",
+          action: "Create anyway",
+          worst: "The ACL may match nothing, or take rights away from you.",
+          done: () => `Created the ACL: ${sentenceOf(acl)}.`,
+        },
+      );
     },
   });
 }
@@ -73,10 +86,18 @@ function deleteAcl(acl) {
     text: sentenceOf(acl),
     action: "Delete",
     danger: true,
-    async submit() {
-      const { acls } = await call("Security/DeleteAcls", { filters: [acl] });
-      return acls.length > 0 ? "Deleted the ACL." : "The ACL was deleted already.";
-    },
+    submit: (_, signal) =>
+      changeUnlessWarned(
+        "Security/DeleteAcls",
+        { filters: [acl] },
+        {
+          signal,
+          title: "Delete an ACL",
+          action: "Delete anyway",
+          worst: "You may lose rights of your own.",
+          done: ({ acls }) => (acls.length > 0 ? "Deleted the ACL." : "The ACL was deleted already."),
+        },
+      ),
   });
 }
 

@@ -47,6 +47,7 @@ export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node, i
   const isJson = response.headers.get("Content-Type") === "application/json";
   const error = new Error(isJson ? JSON.parse(text).message : text);
   error.denied = isJson && response.status === 403; // the user lacks a right
+  error.invalid = isJson && response.status === 400;
   error.notFound = isJson && response.status === 404;
   error.hasSession = response.headers.has("Jangada-Session");
   throw error;

@@ -3,7 +3,8 @@
 import { call } from "./api.js";
 import { badge, button, h } from "./dom.js";
 import { input, openDialog, select } from "./form.js";
-import { UNKNOWN, count, ifKnown, sum } from "./format.js";
+import { UNKNOWN, count, ifKnown, plural, sum } from "./format.js";
+import { changeUnlessWarned } from "./preview.js";
 import { Table } from "./table.js";
 import { heldBack } from "./transactions.js";
 
@@ -29,6 +30,13 @@ export function healthOf(partitions) {
 export function offsetCount(partitions) {
   if (!partitions.every((state) => state.from_leader && !state.compaction)) return undefined;
   return sum(partitions, (state) => state.high_watermark - state.log_start_offset);
+}
+
+/** "3 replicas", or "1 to 3 replicas" where the partitions differ. */
+export function replicasOf(partitions) {
+  const counts = partitions.map((state) => state.desired_replicas.length);
+  const [least, most] = [Math.min(...counts), Math.max(...counts)];
+  return (least < most ? `${least} to ` : "") + plural(most, "replica");
 }
 
 /** [partition, end offset] pairs, of those whose leader has answered. */
@@ -75,11 +83,20 @@ function changeReplicas({ topic, partition, desired_replicas: current }) {
     ],
     fields: [input("Nodes", "nodes", { value: current.join(", "), hint: "The preferred leader first." })],
     action: "Change",
-    async submit({ nodes }) {
+    async submit({ nodes }, signal) {
       if (!/^\d+([ ,]+\d+)*$/.test(nodes.trim())) throw new Error("Write the nodes' ids, such as 1, 2, 3.");
       const replicas = nodes.match(/\d+/g).map(Number);
-      await call("Admin/MovePartition", { topic, partition, replicas });
-      return `Partition ${partition} is moving to ${replicas.join(", ")}.`;
+      return changeUnlessWarned(
+        "Admin/MovePartition",
+        { topic, partition, replicas },
+        {
+          signal,
+          title: `Drop replicas of partition ${partition} of ${topic}`,
+          action: "Drop replicas",
+          worst: "The partition may be left with fewer replicas.",
+          done: () => `Partition ${partition} is moving to ${replicas.join(", ")}.`,
+        },
+      );
     },
   });
 }

@@ -33,7 +33,7 @@ const rateFields = (quota, hint) =>
 function ratesOf(values, otherwise) {
   const rates = {};
   for (const [label, key] of RATES) {
-    const rate = withoutUnit(`${label.toLowerCase()}.bytes`, values[key]);
+    const rate = withoutUnit(`${label.toLowerCase()}.bytes`, values[key].replace(/\/s\s*$/, ""));
     if (rate && !/^[1-9]\d*$/.test(rate)) throw new Error(`Give ${label} as bytes a second above 0, such as 5MB.`);
     rates[key] = rate || otherwise;
   }

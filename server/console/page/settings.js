@@ -1,11 +1,10 @@
 // The Settings tab of a topic: its configs, adding partitions, and deleting it.
 
-import { call } from "./api.js";
 import { button, h, muted, show } from "./dom.js";
 import { input, numberInput, openDialog } from "./form.js";
 import { duration, plural, size } from "./format.js";
 import { offsetCount } from "./partitions.js";
-import { lossBy } from "./retention.js";
+import { changeUnlessWarned } from "./preview.js";
 import { Table } from "./table.js";
 import { deleteTopic } from "./trash.js";
 import { withoutUnit } from "./units.js";
@@ -33,29 +32,18 @@ const COMMON = [
 
 function valueCell({ key, value, byDefault, hidden }) {
   if (hidden) return muted("hidden: needs the right describe-configs");
+  if (key === "cleanup.policy" && value?.trim() === "") return muted("empty: every record stays");
   const inForce = value ?? byDefault;
   const format = key.endsWith(".ms") ? duration : key.endsWith(".bytes") && size;
   const notes = [format && inForce > 0 && format(inForce), value === undefined && "default"].filter(Boolean);
   return [h("code", {}, inForce), notes.length > 0 && muted(` (${notes.join(", ")})`)];
 }
 
-async function save(topic, key, value) {
-  await call("Admin/AlterTopicConfigs", value ? { topic, set: { [key]: value } } : { topic, reset: [key] });
-  return `${key} is now ${value || "at its default"}.`;
-}
-
-function confirmLoss(topic, key, value, loss) {
-  openDialog({
-    title: `Delete records of ${topic}`,
-    text: loss,
-    fields: [input("Type the topic's name to confirm", "name", { required: true })],
-    action: "Delete records",
-    danger: true,
-    async submit({ name }) {
-      if (name !== topic) throw new Error(`Type ${topic} to change ${key}.`);
-      return save(topic, key, value);
-    },
-  });
+/** The limits of retention apply only if the policy includes delete. An empty policy includes nothing. */
+function helpOf({ key, help }, configs) {
+  const policy = configs["cleanup.policy"] ?? "delete";
+  const isIdle = key.startsWith("retention.") && !policy.includes("delete");
+  return isIdle ? "It has no effect, because cleanup.policy does not include delete." : help;
 }
 
 function changeSetting(topic, setting = {}) {
@@ -71,12 +59,17 @@ function changeSetting(topic, setting = {}) {
       }),
     ],
     action: "Save",
-    async submit({ key = setting.key, value: written }) {
+    async submit({ key = setting.key, value: written }, signal) {
       const value = withoutUnit(key, written);
-      const loss = await lossBy(topic, key, value);
-      if (!loss) return save(topic, key, value);
-      confirmLoss(topic, key, value, loss);
-      return "";
+      const change = value ? { topic, set: { [key]: value } } : { topic, reset: [key] };
+      return changeUnlessWarned("Admin/AlterTopicConfigs", change, {
+        signal,
+        title: `Delete records of ${topic}`,
+        action: "Delete records",
+        worst: `It may delete all records of ${topic} permanently.`,
+        topic,
+        done: () => `${key} is now ${value || "at its default"}.`,
+      });
     },
   });
 }
@@ -85,13 +78,22 @@ function addPartitions({ name, partitions }) {
   const least = partitions.length + 1;
   openDialog({
     title: `Add partitions to ${name}`,
-    text: "This cannot be undone. A key's new records may go to another partition than its old ones.",
+    text: "This cannot be undone.",
     fields: [numberInput("Partitions in all", "total", { min: least, value: least })],
     action: "Add",
-    async submit({ total }) {
-      await call("Admin/CreatePartitions", { topic: name, total: Number(total) });
-      return `${name} now has ${plural(total, "partition")}.`;
-    },
+    submit: ({ total }, signal) =>
+      changeUnlessWarned(
+        "Admin/CreatePartitions",
+        { topic: name, total: Number(total) },
+        {
+          signal,
+          title: `Move the keys of ${name}`,
+          action: "Move keys",
+          worst: "If the records have keys, a key's new records may go to another partition than its old ones.",
+          topic: name,
+          done: () => `${name} now has ${plural(total, "partition")}.`,
+        },
+      ),
   });
 }
 
@@ -112,9 +114,9 @@ export function settingsTab(name) {
     update(topic, partitions) {
       const keys = new Set([...COMMON.map(({ key }) => key), ...Object.keys(topic.configs).sort()]);
       const hidden = topic.configs_hidden;
-      table.update(
-        [...keys].map((key) => ({ key, value: topic.configs[key], hidden, ...COMMON.find((one) => one.key === key) })),
-      );
+      const settings = [...keys].map((key) => COMMON.find((one) => one.key === key) ?? { key });
+      const { configs } = topic;
+      table.update(settings.map((one) => ({ ...one, hidden, value: configs[one.key], help: helpOf(one, configs) })));
       show(
         actions,
         button("Change another setting", () => changeSetting(name)),

@@ -7,7 +7,7 @@ import { compactionTab, dirtyBytes } from "./compaction.js";
 import { button, h, route, show, titleBar } from "./dom.js";
 import { count, plural, size } from "./format.js";
 import { mirrorTab } from "./mirror.js";
-import { endOffsets, healthOf, offsetCount, partitionsTab } from "./partitions.js";
+import { endOffsets, healthOf, offsetCount, partitionsTab, replicasOf } from "./partitions.js";
 import { produceRecord } from "./produce.js";
 import { recordsTab } from "./records.js";
 import { settingsTab } from "./settings.js";
@@ -42,7 +42,7 @@ function summaryOf(topic, partitions) {
   const bytes = sizeOf(topic.name, partitions.length);
   const facts = [
     plural(partitions.length, "partition"),
-    plural(topic.replication_factor, "replica"),
+    replicasOf(partitions),
     ...(topic.is_mirror ? ["mirror"] : []),
     topic.compacted ? "compacted" : offsets === undefined ? "offsets unknown" : plural(offsets, "offset"),
     bytes === undefined ? "size unknown" : size(bytes),

@@ -1,9 +1,12 @@
-// The service Security: users and ACLs. SecurityAdmin audits the changes, and passwords are hashed
-// on the worker pool.
+// The service Security: users and ACLs, and the previews of their changes. SecurityAdmin audits the
+// changes, and passwords are hashed on the worker pool.
 #include <set>
 #include <utility>
 
+#include "base/invalid.h"
+#include "base/text.h"
 #include "jangada/v1/security.grpc.pb.h"
+#include "server/grpc/preview/preview_service.h"
 #include "server/grpc/services.h"
 #include "server/security/credentials.h"
 #include "server/security/security.h"
@@ -107,12 +110,36 @@ Status FindAcls(security::Security& security, const std::vector<AclFilter>& filt
   for (const Acl& acl : found) {
     if (out->warnings_size() == kMaxWarnings) break;
     const std::string why = security.WhyUnmatched(acl);
-    if (!why.empty()) out->add_warnings("`" + Describe(acl) + "` matches nobody: " + why);
+    if (!why.empty()) out->add_warnings("`" + Describe(acl) + "` matches nothing: " + why);
   }
   return {};
 }
 
 security::Security& SecurityOf(UnaryCall* call) { return *call->options().security; }
+
+Result<std::vector<Acl>> CheckedAclsOf(const security::Security& security, const AclMessages& in) {
+  std::vector<Acl> acls;
+  for (const v1::Acl& acl : in) acls.push_back(AclOf(acl));
+  TRY(CheckAcls(acls));
+  TRY(security.CheckLoaded());
+  for (const Acl& acl : acls) TRY(security.CheckCanMatch(acl));
+  return acls;
+}
+
+/// Kafka's API takes these names too, as Kafka does.
+Status CheckCanSignIn(UnaryCall* call, const std::string& name) {
+  const auto state = call->broker().metadata()->security;
+  if (OrEmpty(state).FindUser(name) != nullptr) return {};
+  TRY(security::CheckUserName(name));
+  TRY(SecurityOf(call).CheckNewUser(name));
+  if (Trimmed(name) != name) {
+    return Invalid("the name '" + name + "' begins or ends with a blank; remove it");
+  }
+  if (name.find(':') == std::string::npos) return {};
+  TRY(SecurityOf(call).CheckLoaded());  // else the user may exist
+  return Invalid("a user named '" + name +
+                 "' could not sign in with a browser; choose a name without ':'");
+}
 
 /// `password` is a part of the call's request.
 void HashAndAlter(UnaryCall* call, UserChange change, const v1::NewPassword& password) {
@@ -148,6 +175,7 @@ void ServeListUsers(UnaryCall* call, const v1::ListUsersRequest*, v1::ListUsersR
 
 void ServeCreateUser(UnaryCall* call, const v1::CreateUserRequest* request,
                      v1::CreateUserResponse*) {
+  if (!call->Passes(CheckCanSignIn(call, request->name()))) return;
   HashAndAlter(call, {request->name(), UserChange::Mode::kCreate}, request->password());
 }
 
@@ -170,10 +198,10 @@ void ServeListAcls(UnaryCall* call, const v1::ListAclsRequest* request,
 
 void ServeCreateAcls(UnaryCall* call, const v1::CreateAclsRequest* request,
                      v1::CreateAclsResponse* response) {
-  std::vector<Acl> acls;
-  for (const v1::Acl& acl : request->acls()) acls.push_back(AclOf(acl));
+  Result<std::vector<Acl>> acls = CheckedAclsOf(SecurityOf(call), request->acls());
+  if (!acls.ok()) return call->Fail(acls.error());
   response->set_enforced(SecurityOf(call).enforces_acls());
-  SecurityOf(call).admin().CreateAcls(call->admission().caller(), std::move(acls), AnswerTo(call));
+  SecurityOf(call).admin().CreateAcls(call->admission().caller(), *std::move(acls), AnswerTo(call));
 }
 
 void ServeDeleteAcls(UnaryCall* call, const v1::DeleteAclsRequest* request,
@@ -189,6 +217,60 @@ void ServeDeleteAcls(UnaryCall* call, const v1::DeleteAclsRequest* request,
                                       std::move(done));
 }
 
+void ServePreviewDeleteUser(UnaryCall* call, const v1::PreviewDeleteUserRequest* request,
+                            v1::PreviewResponse* response) {
+  const std::string& name = request->change().name();
+  if (call->admission().authenticated_by() == "password" &&
+      call->admission().caller().principal == security::UserPrincipal(name)) {
+    AddWarning(
+        response, v1::ChangeWarning::OWN_ACCESS_LOST,
+        "You are signed in as " + name + ". You would lose all access, and could not undo this.");
+  }
+  call->Answer();
+}
+
+Status WarnOfLostRights(UnaryCall* call, const AclMessages& create, const AclMessages& remove,
+                        v1::PreviewResponse* response) {
+  TRY_ASSIGN(const std::vector<Acl> created, CheckedAclsOf(SecurityOf(call), create));
+  const std::vector<AclFilter> filters = FiltersOf(remove);
+  TRY(CheckFilters(filters));
+  const auto state = call->broker().metadata()->security;
+  TRY_ASSIGN(const auto matches, OrEmpty(state).FindAcls(filters));
+  std::vector<Acl> removed;
+  for (const auto& acls : matches) removed.insert(removed.end(), acls.begin(), acls.end());
+  const security::Caller& caller = call->admission().caller();
+  const std::vector<security::Operation> lost =
+      SecurityOf(call).ClusterRightsLost(caller, OrEmpty(state).acls->With(created, removed));
+  if (lost.empty()) return {};
+  std::vector<std::string> names;
+  for (const security::Operation operation : lost) names.emplace_back(security::NameOf(operation));
+  const bool is_final = std::ranges::count(lost, security::Operation::kAlter) > 0;
+  AddWarning(response, v1::ChangeWarning::OWN_ACCESS_LOST,
+             "You (" + caller.principal + ") would lose these rights on the cluster: " +
+                 Joined(names, ", ") + (is_final ? ". You could not undo this." : "."));
+  return {};
+}
+
+/// On the workers, since it walks all ACLs. Both lists are parts of the call's request, or empty.
+void PreviewAcls(UnaryCall* call, const AclMessages* create, const AclMessages* remove,
+                 v1::PreviewResponse* response) {
+  call->shared().RunByCost(/*is_costly=*/true, call->scope().turn, [=] {
+    call->AnswerWith(WarnOfLostRights(call, *create, *remove, response));
+  });
+}
+
+void ServePreviewCreateAcls(UnaryCall* call, const v1::PreviewCreateAclsRequest* request,
+                            v1::PreviewResponse* response) {
+  PreviewAcls(call, &request->change().acls(), &v1::DeleteAclsRequest::default_instance().filters(),
+              response);
+}
+
+void ServePreviewDeleteAcls(UnaryCall* call, const v1::PreviewDeleteAclsRequest* request,
+                            v1::PreviewResponse* response) {
+  PreviewAcls(call, &v1::CreateAclsRequest::default_instance().acls(), &request->change().filters(),
+              response);
+}
+
 }  // namespace
 
 void AddSecurityService(Router& router) {
@@ -200,6 +282,9 @@ void AddSecurityService(Router& router) {
   router.AddUnary(ServeListAcls);
   router.AddUnary(ServeCreateAcls);
   router.AddUnary(ServeDeleteAcls);
+  router.AddUnary(ServePreviewDeleteUser);
+  router.AddUnary(ServePreviewCreateAcls);
+  router.AddUnary(ServePreviewDeleteAcls);
 }
 
 }  // namespace jangada::server::grpc_api

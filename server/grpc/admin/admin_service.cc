@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/invalid.h"
+#include "base/quantity_text.h"
 #include "jangada/v1/admin.grpc.pb.h"
 #include "server/broker/config_admin.h"
 #include "server/broker/partition_share.h"
@@ -49,6 +51,8 @@ void ServeCreateTopic(UnaryCall* call, const v1::CreateTopicRequest* request,
   call->SetTimeLimit(kMaxCallUs);
   auto create = CreateTopicFrom(*request);
   if (!create.ok()) return call->Fail(create.error());
+  const auto existing = call->broker().metadata()->FindTopic(create->name);
+  if (!call->Passes(CheckMaxMessageBytes(request->configs(), existing.get()))) return;
   const auto assigned = static_cast<int32_t>(create->assignment.size());
   if (!call->Passes(TakeShare(call, create->name, std::max(create->partitions, assigned)))) return;
   create->timeout_us = std::clamp<int64_t>(call->scope().MicrosLeft(), 1, create->timeout_us);
@@ -126,6 +130,8 @@ void ServeAlterTopicConfigs(UnaryCall* call, const v1::AlterTopicConfigsRequest*
   auto changes = ConfigChangesFrom(*request);
   if (!changes.ok()) return call->Fail(changes.error());
   if (!call->Passes(CheckResetNames(*call->broker().metadata(), *request))) return;
+  const auto topic = call->broker().metadata()->FindTopic(request->topic());
+  if (!call->Passes(CheckMaxMessageBytes(request->set(), topic.get()))) return;
   call->broker().AlterTopicConfigs(request->topic(), std::move(*changes), AnswerTo(call));
 }
 
@@ -255,6 +261,25 @@ void ServeDescribeConfig(UnaryCall* call, const v1::DescribeConfigRequest*,
 }
 
 }  // namespace
+
+Status CheckMaxMessageBytes(const google::protobuf::Map<std::string, std::string>& configs,
+                            const TopicInfo* topic) {
+  const std::string key = "max.message.bytes";
+  const auto given = configs.find(key);
+  if (given == configs.end()) return {};
+  const std::optional<int64_t> wanted = ParseInteger(Trimmed(given->second));
+  if (topic != nullptr && topic->configs.contains(key) &&
+      ParseInteger(Trimmed(topic->configs.at(key))) == wanted) {
+    return {};
+  }
+  // The largest value that Kafka knows counts as the largest that a node takes.
+  TRY_ASSIGN(const TopicConfig largest, ParseTopicConfig({{key, std::to_string(INT32_MAX)}}));
+  const int64_t most = largest.max_message_bytes;
+  if (wanted.value_or(0) <= most) return {};
+  return Invalid(key + " is " + std::to_string(wanted.value_or(0)) +
+                 ", but a node takes no batch above " + BytesText(most) + "; give at most " +
+                 std::to_string(most));
+}
 
 void AddAdminService(Router& router) {
   router.AddService<v1::Admin>();

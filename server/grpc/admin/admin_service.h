@@ -8,6 +8,11 @@
 
 namespace jangada::server::grpc_api {
 
+/// Refuses a max.message.bytes among `configs` that is more than a node takes, unless `topic` has
+/// it already. Kafka's API accepts it, as Kafka does. `topic` may be null.
+Status CheckMaxMessageBytes(const google::protobuf::Map<std::string, std::string>& configs,
+                            const TopicInfo* topic);
+
 void ServeCompactTopic(UnaryCall* call, const v1::CompactTopicRequest* request,
                        v1::CompactTopicResponse* response);
 void ServeDescribePartitions(UnaryCall* call, const v1::DescribePartitionsRequest* request,

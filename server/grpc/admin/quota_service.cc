@@ -2,7 +2,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/invalid.h"
 #include "jangada/v1/quota.grpc.pb.h"
+#include "server/grpc/admin/unmatched_rules.h"
 #include "server/grpc/services.h"
 #include "server/quotas/quota_admin.h"
 
@@ -25,6 +27,20 @@ quotas::Change QuotaChangeOf(const v1::Quota& quota) {
   return change;
 }
 
+/// A quota that is stored may be changed, and any may be deleted.
+Status CheckQuotasCanMatch(const GrpcServerOptions& options,
+                           const std::vector<quotas::Change>& changes) {
+  TRY(quotas::CheckChanges(changes));
+  for (const quotas::Change& change : changes) {
+    if (change.produce.value_or(0) == 0 && change.fetch.value_or(0) == 0) continue;
+    std::string why = WhyQuotaIsUnmatched(change.entity, options.security);
+    if (why.empty()) continue;
+    TRY_ASSIGN(const auto stored, options.quota_admin->List());
+    if (!quotas::OrEmpty(stored).rates.contains(change.entity)) return Invalid(std::move(why));
+  }
+  return {};
+}
+
 void ServeListQuotas(UnaryCall* call, const v1::ListQuotasRequest*,
                      v1::ListQuotasResponse* response) {
   const auto all = call->options().quota_admin->List();
@@ -39,6 +55,7 @@ void ServeAlterQuotas(UnaryCall* call, const v1::AlterQuotasRequest* request,
                       v1::AlterQuotasResponse*) {
   std::vector<quotas::Change> changes;
   for (const v1::Quota& quota : request->changes()) changes.push_back(QuotaChangeOf(quota));
+  if (!call->Passes(CheckQuotasCanMatch(call->options(), changes))) return;
   call->options().quota_admin->Alter(call->admission().caller(), std::move(changes),
                                      AnswerTo(call));
 }

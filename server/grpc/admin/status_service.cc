@@ -17,6 +17,7 @@
 #include "server/broker/transaction_broker.h"
 #include "server/diagnosis/diagnose.h"
 #include "server/grpc/admin/listener_checks.h"
+#include "server/grpc/admin/unmatched_rules.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/call/timer.h"
@@ -119,7 +120,8 @@ class StatusService {
         throttle_(shared.options.throttle),
         reporter_(*shared.options.reporter),
         groups_(std::move(groups)),
-        listener_checks_(shared.options.certificate, tls_) {}
+        listener_checks_(shared.options.certificate, tls_),
+        unmatched_rules_(shared.options.security) {}
 
   void ServeGetNodeReport(UnaryCall* call, const v1::GetNodeReportRequest* request,
                           v1::NodeReport* response) {
@@ -135,6 +137,7 @@ class StatusService {
            "utc_offset_minutes must be between -1440 and 1440; leave it out for UTC."});
     }
     const std::shared_ptr<Inquiry> inquiry = Prepare(*request);
+    unmatched_rules_.AddTo(inquiry->evidence, *broker_.metadata());
     const auto diagnose = [this, call, inquiry, response] {
       HideFrom(call->admission(), inquiry->evidence);
       *response = diagnosis::Diagnose(inquiry->evidence);
@@ -305,6 +308,7 @@ class StatusService {
   std::mutex mutex_;
   std::map<NodeId, Connection> connections_;  // under mutex_
   ListenerChecks listener_checks_;
+  UnmatchedRules unmatched_rules_;
 };
 
 }  // namespace

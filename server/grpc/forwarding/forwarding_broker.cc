@@ -354,6 +354,24 @@ std::shared_ptr<MemberEnd> ForwardingBroker::JoinAt(NodeId coordinator, const Ca
   return peer == nullptr ? nullptr : ForwardMember(std::move(peer), scope, std::move(voice));
 }
 
+void ForwardingBroker::ListReplicasAt(NodeId node, const CallScope& scope,
+                                      Callback<Result<std::vector<LogDirView::Replica>>> done) {
+  using Async = v1::Maintenance::StubInterface::async_interface;
+  if (node == broker_.self()) return done(broker_.LogDir().replicas);
+  const auto peer = Remote(node, scope);
+  if (peer == nullptr) return done(Error{ErrorCode::kUnavailable, "The node has no address yet."});
+  Forward<Async, v1::DescribeReplicasRequest, v1::DescribeReplicasResponse>(
+      peer, peer->maintenance.async(), &Async::DescribeReplicas, {}, OneAttempt(scope),
+      [done = std::move(done)](const Result<v1::DescribeReplicasResponse>& response) mutable {
+        if (!response.ok()) return done(response.error());
+        std::vector<LogDirView::Replica> replicas;
+        for (const auto& one : response->replicas()) {
+          replicas.push_back({{one.topic(), one.partition()}, one.log_bytes()});
+        }
+        done(std::move(replicas));
+      });
+}
+
 void ForwardingBroker::ListGroupsAt(NodeId node, const CallScope& scope,
                                     Callback<Result<v1::ListGroupsResponse>> done) {
   const auto peer = Remote(node, scope);

@@ -57,6 +57,9 @@ class ForwardingBroker {
   template <class T, class LookUp, class Done>
   void Resolve(const CallScope& scope, LookUp look_up, Done done);
   void InitProducer(const CallScope& scope, Callback<Result<ProducerIdentity>> done);
+  /// The replicas that a node holds, with their sizes. One attempt.
+  void ListReplicasAt(NodeId node, const CallScope& scope,
+                      Callback<Result<std::vector<LogDirView::Replica>>> done);
 
   // ---- at a partition's leader ----
   /// request.timeout_us is set here, from the scope. ProduceQueue sends several in order.

@@ -14,6 +14,7 @@
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/group.grpc.pb.h"
 #include "jangada/v1/log.grpc.pb.h"
+#include "jangada/v1/maintenance.grpc.pb.h"
 #include "jangada/v1/mirror.grpc.pb.h"
 #include "jangada/v1/queue.grpc.pb.h"
 #include "jangada/v1/transaction.grpc.pb.h"
@@ -26,7 +27,14 @@ namespace jangada::server::grpc_api {
 
 struct Peer {
   explicit Peer(const std::shared_ptr<grpc::Channel>& to)
-      : channel(to), log(to), admin(to), groups(to), transactions(to), queues(to), mirrors(to) {}
+      : channel(to),
+        log(to),
+        admin(to),
+        groups(to),
+        transactions(to),
+        queues(to),
+        mirrors(to),
+        maintenance(to) {}
 
   /// The last attempt to connect has failed. gRPC keeps trying.
   bool IsUnreachable() const {
@@ -40,6 +48,7 @@ struct Peer {
   v1::Transactions::Stub transactions;
   v1::Queue::Stub queues;
   v1::Mirror::Stub mirrors;
+  v1::Maintenance::Stub maintenance;
 };
 
 class Peers {

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "client/cli/input/latest_values.h"
-#include "client/cli/input/retention.h"
 #include "client/cli/output/compaction_report.h"
 
 namespace jangada::client {
@@ -86,19 +85,6 @@ TEST(CompactionProgress, OnlyThePassThatWasAskedForCounts) {
   state.cleaned_everywhere = 10;
   EXPECT_EQ(TowardsTen(state)->partitions_done, 1);
   EXPECT_EQ(TowardsTen({.clean_point = 5, .cleaned_on_leader = 5})->partitions_done, 0);
-}
-
-TEST(StartsCompaction, OnlyAnotherPolicyThatIncludesItDoes) {
-  const auto starts = [](const TopicView& topic, const std::string& policy) {
-    return StartsCompaction(topic, {.set = {{"cleanup.policy", policy}}});
-  };
-  const TopicView awaiting{.configs = {{"cleanup.policy", "compact,delete"}},
-                           .awaits_compaction = true};
-  EXPECT_TRUE(starts({}, "compact"));
-  EXPECT_FALSE(starts({}, "delete"));
-  EXPECT_FALSE(starts({.compacted = true}, "compact,delete"));
-  EXPECT_FALSE(starts(awaiting, "delete,compact"));
-  EXPECT_TRUE(starts(awaiting, "compact"));
 }
 
 }  // namespace

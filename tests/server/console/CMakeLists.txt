@@ -10,4 +10,5 @@ if(NOT JANGADA_SANITIZED)  # sanitizers see nothing of the page
       retention_browser sign_in_browser)
     jangada_python_test(console_${test}_test FILE ${test}_test.py LABELS integration browser)
   endforeach()
+  jangada_python_test(console_rules_browser_test FILE rules_browser_test.py LABELS integration browser)
 endif()

@@ -27,7 +27,7 @@ class CompactionConsoleTest(unittest.TestCase):
         page.press("Change cleanup.policy")
         page.fill("Value", "compact")
         page.press("Save")
-        page.expect("dialog", "would keep only the last record of each key")
+        page.expect("dialog", f"would keep only the last of its {2 * UPDATES + 1:,} records for each key")
         page.fill("Type the topic's name to confirm", "state")
         page.press("Delete records")
         page.expect("#toast", "cleanup.policy is now compact")

@@ -20,7 +20,7 @@ class RetentionConsoleTest(unittest.TestCase):
         page.press("Change retention.ms")
         page.fill("Value", "")
         page.press("Save")
-        page.expect("dialog", "only the last 7 ms. This deletes about 3 of its 3 records")
+        page.expect("dialog", "only the last 7ms, and delete about 3 of its 3 records")
         page.fill("Type the topic's name to confirm", "kept")
         page.press("Delete records")
         page.expect("#toast", "retention.ms is now at its default")

@@ -113,6 +113,12 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Security/ListAcls": ("describe", {}),
     "Security/CreateAcls": ("alter", {}),
     "Security/DeleteAcls": ("alter", {}),
+    "Preview/AlterTopicConfigs": ("alter_configs:t", {"change": T}),
+    "Preview/CreatePartitions": ("alter:t", {"change": T}),
+    "Preview/MovePartition": ("alter describe:t", {"change": T}),
+    "Preview/DeleteUser": ("alter", {}),
+    "Preview/CreateAcls": ("alter", {}),
+    "Preview/DeleteAcls": ("alter", {}),
 }
 
 
