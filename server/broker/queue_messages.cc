@@ -41,6 +41,7 @@ void ToProto(const QueueBacklog& backlog, v1::QueueBacklog* out) {
   out->set_recently_dead(backlog.recently_dead);
   out->set_growing_ms(backlog.growing_ms);
   out->set_delay_exceeds_retention(backlog.delay_exceeds_retention);
+  out->set_held_back(backlog.held_back);
 }
 
 QueueBacklog FromProto(const v1::QueueBacklog& in) {
@@ -67,7 +68,8 @@ QueueBacklog FromProto(const v1::QueueBacklog& in) {
           .recently_accepted = in.recently_accepted(),
           .recently_dead = in.recently_dead(),
           .growing_ms = in.growing_ms(),
-          .delay_exceeds_retention = in.delay_exceeds_retention()};
+          .delay_exceeds_retention = in.delay_exceeds_retention(),
+          .held_back = in.held_back()};
 }
 
 void ToProto(const QueueMember& member, v1::QueueWorker* out) {

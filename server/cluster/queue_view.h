@@ -62,6 +62,7 @@ struct QueueBacklog {
   int64_t recently_dead = 0;
   int64_t growing_ms = 0;  // for so long `waiting` has grown
   bool delay_exceeds_retention = false;
+  int64_t held_back = 0;  // offsets from the first record of an open transaction on
 
   int64_t unfinished() const { return waiting + in_flight + delayed + dying; }
 
@@ -74,6 +75,7 @@ struct QueueBacklog {
     delayed += other.delayed;
     dying += other.dying;
     dead += other.dead;
+    held_back += other.held_back;
     accepted_total += other.accepted_total;
     dead_total += other.dead_total;
     lost_total += other.lost_total;

@@ -318,7 +318,7 @@ Result<int64_t> Apply(const record::UndeleteTopic& command, ClusterMetadata* met
   if (metadata->FindTopic(command.name)) {
     return Error{ErrorCode::kAlreadyExists,
                  "another topic is called '" + command.name +
-                     "' now; delete that one first, or choose a new name with --as"};
+                     "' now; delete that one first, or choose a new name"};
   }
   auto topic = std::make_shared<TopicInfo>(*deleted->second);
   topic->name = command.name;

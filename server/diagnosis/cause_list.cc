@@ -51,6 +51,7 @@ void CauseList::Add(const Finding& finding) {
                  cause.next());
   for (const int32_t node : finding.nodes) cause.add_node_ids(node);
   cause.set_partitions(finding.partitions);
+  for (const std::string& topic : finding.topics) cause.add_topics(topic);
 }
 
 bool CauseList::IsHealthy() const {

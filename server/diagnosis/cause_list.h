@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@ struct Finding {
   std::string impact;
   int32_t partitions = 0;
   std::string next;
+  std::set<std::string> topics = {};
 };
 
 class CauseList {

@@ -32,7 +32,9 @@ struct Cleanings {
   }
 
   Finding Describe(const char* kind) const {
-    return {.kind = kind, .nodes = nodes, .partitions = static_cast<int32_t>(found.size())};
+    Finding finding{.kind = kind, .nodes = nodes, .partitions = static_cast<int32_t>(found.size())};
+    for (const Cleaning* one : found) finding.topics.insert(one->topic());
+    return finding;
   }
 };
 

@@ -163,7 +163,10 @@ void FindMirrorCauses(const Assessment& all, CauseList& causes) {
   }
   const auto add = [&](Finding (*describe)(const Mirrors&), const auto& holds) {
     const Mirrors found = mirrors.Where(holds);
-    if (!found.sums.empty()) causes.Add(describe(found));
+    if (found.sums.empty()) return;
+    Finding finding = describe(found);
+    for (const Sum* sum : found.sums) finding.topics.insert(sum->topic());
+    causes.Add(finding);
   };
   add(StoppedMirrors, [](const Sum& sum) { return sum.stopped_partitions() > 0; });
   add(SilentMirrors, [](const Sum& sum) { return sum.silent_partitions() > 0; });

@@ -374,6 +374,7 @@ void FindLostRecords(const Assessment& all, CauseList& causes) {
   }
   std::vector<std::string> parts;
   for (const auto& [where, loss] : losses) {
+    if (!where.first.empty()) lost.topics.insert(where.first);
     const std::string log = where.first.empty() ? "the controller's log"
                                                 : where.first + "/" + std::to_string(where.second);
     parts.push_back(loss->records() == 0

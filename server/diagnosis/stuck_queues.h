@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "jangada/v1/queue.pb.h"
 
@@ -32,5 +33,8 @@ inline bool LosesRecords(const v1::QueueBacklog& queue) {
   constexpr int64_t kLossRememberedMs = 3'600'000;
   return queue.lost_ago_ms() >= 0 && queue.lost_ago_ms() < kLossRememberedMs;
 }
+
+/// All that status says of a queue with this backlog.
+std::vector<v1::QueueCause> CausesOf(const v1::QueueBacklog& queue);
 
 }  // namespace jangada::diagnosis

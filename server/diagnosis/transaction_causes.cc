@@ -1,6 +1,7 @@
 // The causes that concern transactions: who holds the readers of committed records back, and since
 // when. Each kind has one line, about its oldest transaction.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,9 +41,12 @@ std::string Places(const Transaction& transaction) {
 struct Found {
   const Transaction* oldest = nullptr;
   int64_t count = 0;
+  std::set<std::string> topics;
 
   void Add(const Transaction& transaction) {
     ++count;
+    for (const Transaction::Partition& where : transaction.partitions())
+      topics.insert(where.topic());
     if (oldest == nullptr || transaction.open_for_ms() > oldest->open_for_ms()) {
       oldest = &transaction;
     }
@@ -55,7 +59,8 @@ struct Found {
                     .what = (id.empty() ? "a transaction" : "transaction " + Shown(id)) + state,
                     .for_ms = oldest->open_for_ms(),
                     .impact = "readers of committed records wait for it",
-                    .partitions = oldest->partition_count()};
+                    .partitions = oldest->partition_count(),
+                    .topics = topics};
     if (oldest->partition_count() > 0) finding.impact += " in " + Places(*oldest);
     if (count > 1) {
       finding.impact += std::string(", and for ") + (is_cut ? "at least " : "") +
@@ -74,7 +79,8 @@ void FindTransactionCauses(const Assessment& all, CauseList& causes) {
     if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
     is_cut = is_cut || node.report->long_transactions() > node.report->transactions_size();
     for (const Transaction& one : node.report->transactions()) {
-      Found& ongoing = IsOverdue(one.open_for_ms(), one.timeout_ms()) ? overdue : open;
+      const int64_t counted_ms = one.open_for_ms() - one.uncounted_ms();
+      Found& ongoing = IsOverdue(counted_ms, one.timeout_ms()) ? overdue : open;
       (one.decided() ? decided : ongoing).Add(one);
     }
   }

@@ -16,11 +16,7 @@ void AddTroubledQueues(const std::vector<QueueBacklog>& sums, v1::NodeReport& re
     queue_messages::ToProto(sum, &queue);
     // The other details may name a topic that the caller may not see.
     if (sum.stall_reason != QueueStallReason::kFull) queue.clear_hindrance_detail();
-    if (sum.stall_reason != QueueStallReason::kNone || diagnosis::IsStalled(queue) ||
-        diagnosis::LosesRecords(queue) || diagnosis::HasManyDeaths(queue) ||
-        diagnosis::FallsBehind(queue) || sum.delay_exceeds_retention) {
-      *report.add_queues() = std::move(queue);
-    }
+    if (!diagnosis::CausesOf(queue).empty()) *report.add_queues() = std::move(queue);
   }
 }
 

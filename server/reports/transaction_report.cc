@@ -18,19 +18,27 @@ bool IsDecided(const TransactionDescription& transaction) {
          transaction.state == TransactionState::kPrepareAbort;
 }
 
+int64_t CountedMs(const TransactionDescription& transaction) {
+  return (transaction.open_us - transaction.uncounted_us) / 1000;
+}
+
+/// After a restart the time-out begins again, and so does the time that markers may take.
+bool IsWorthReporting(const TransactionDescription& transaction) {
+  return diagnosis::IsLong(CountedMs(transaction), transaction.timeout_ms) ||
+         (!IsDecided(transaction) && transaction.open_us / 1000 > diagnosis::kLongTransactionMs);
+}
+
 /// Whether it should have ended, then its age.
 std::pair<bool, int64_t> UrgencyOf(const TransactionDescription& transaction) {
   return {IsDecided(transaction) ||
-              diagnosis::IsOverdue(transaction.open_us / 1000, transaction.timeout_ms),
+              diagnosis::IsOverdue(CountedMs(transaction), transaction.timeout_ms),
           transaction.open_us};
 }
 
 }  // namespace
 
 void AddLongTransactions(std::vector<TransactionDescription> open, v1::NodeReport& report) {
-  std::erase_if(open, [](const TransactionDescription& transaction) {
-    return !diagnosis::IsLong(transaction.open_us / 1000, transaction.timeout_ms);
-  });
+  std::erase_if(open, std::not_fn(IsWorthReporting));
   report.set_long_transactions(static_cast<int32_t>(open.size()));
   std::ranges::sort(open, std::greater<>(), UrgencyOf);
   open.resize(std::min(open.size(), kMaxReportedTransactions));
@@ -38,6 +46,7 @@ void AddLongTransactions(std::vector<TransactionDescription> open, v1::NodeRepor
     v1::NodeReport::LongTransaction& out = *report.add_transactions();
     out.set_transactional_id(ToUtf8(transaction.transactional_id));
     out.set_open_for_ms(transaction.open_us / 1000);
+    out.set_uncounted_ms(transaction.uncounted_us / 1000);
     out.set_timeout_ms(transaction.timeout_ms);
     out.set_decided(IsDecided(transaction));
     out.set_partition_count(static_cast<int32_t>(transaction.participant_count));

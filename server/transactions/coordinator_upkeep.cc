@@ -55,10 +55,14 @@ void Coordinator::ArmTick() {
 void Coordinator::OnTick() {
   markers_->EndWaits();
   const int64_t now_us = context_.executor.NowUs();
+  const int64_t date_ms = context_.DateMs();
   oldest_open_us_ = 0;
   for (const auto& [id, since_us] : open_since_us_) {
-    oldest_open_us_ = std::max(oldest_open_us_, now_us - since_us.begin()->second);
     const KeptId& kept = *table_.Find(id);
+    const Transaction& oldest =
+        kept.decided.empty() ? *kept.ongoing : kept.decided.front().transaction;
+    oldest_open_us_ =
+        std::max(oldest_open_us_, oldest.AgeUs(now_us - since_us.begin()->second, date_ms));
     if (!kept.ongoing) continue;
     const int64_t open_ms = (now_us - since_us.at(kept.ongoing->number)) / 1000;
     if (open_ms >= kept.timeout_ms) TimeOut(id, kept.ongoing->number);

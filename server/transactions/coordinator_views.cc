@@ -62,8 +62,10 @@ TransactionDescription Coordinator::DescriptionOf(const std::string& transaction
     return description;
   }
   description.start_ms = open->start_ms;
-  description.open_us =
+  const int64_t seen_us =
       context_.executor.NowUs() - open_since_us_.at(transactional_id).at(open->number);
+  description.open_us = open->AgeUs(seen_us, context_.DateMs());
+  description.uncounted_us = description.open_us - seen_us;
   description.participant_count = participants.size();
   description.participants = NamesOf(participants, *options_.host->metadata(), max_participants);
   return description;

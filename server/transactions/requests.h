@@ -90,11 +90,13 @@ struct TransactionDescription {
   ProducerIdentity producer;
   int64_t timeout_ms = 0;
   int64_t start_ms = -1;  // -1: nothing is open
-  int64_t open_us = 0;    // by the coordinator's monotonic clock, as far as it has seen it
+  int64_t open_us = 0;
   size_t participant_count = 0;
   /// Where it has not ended, ascending; shards of groups are partitions of their topic.
   std::vector<TopicPartition> participants = {};
   int32_t timeouts_in_a_row = 0;  // lately, under this coordinator, and without a commit since
+  /// Of `open_us`, what lies before the coordinator's restart. The time-out does not count it.
+  int64_t uncounted_us = 0;
 };
 
 struct ListTransactions {

@@ -31,6 +31,13 @@ struct Transaction {
   TransactionNumber number;
   int64_t start_ms = 0;
   std::vector<GroupId> participants;  // ascending
+
+  /// `seen_us`: for how long this replica has seen it open, which a restart sets back. A difference
+  /// of a second to its age by the date may be one between the nodes' clocks.
+  int64_t AgeUs(int64_t seen_us, int64_t date_ms) const {
+    const int64_t by_date_us = (date_ms - start_ms) * 1000;
+    return by_date_us > seen_us + 1'000'000 ? by_date_us : seen_us;
+  }
   static void Fields(auto& m, auto& v) { v(m.number), v(m.start_ms), v(m.participants); }
   friend bool operator==(const Transaction&, const Transaction&) = default;
 };

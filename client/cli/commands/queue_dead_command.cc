@@ -74,6 +74,12 @@ Status ListDead(const Context& context, const QueueDeadOptions& options) {
                                                : DeadTable(jobs, context.output.color)));
   if (has_more && !context.output.json)
     std::cerr << "jangada: there are more; raise --count, or give --partition and --from\n";
+  for (const v1::QueueBacklog& one : queue.partitions()) {
+    if (one.dying() == 0 || !is_named(one)) continue;
+    std::cerr << "jangada: warning: the list lacks " << Counted(one.dying(), "record") << " of "
+              << Shown({one.topic(), one.partition()})
+              << " with an unwritten dead letter; `jangada queue describe` says why\n";
+  }
   const auto silent = std::ranges::find_if(queue.silent_partitions(), is_named);
   if (silent == queue.silent_partitions().end()) return {};
   return Error{ErrorCode::kUnavailable, Shown({silent->topic(), silent->partition()}) +

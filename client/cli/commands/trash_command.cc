@@ -75,8 +75,13 @@ Status ListTrash(const Context& context) {
 }
 
 Status UndeleteTopic(const Context& context, const TrashOptions& options) {
-  TRY(TrashCallsOf(context).Undelete(options.name, std::string(Trimmed(options.id)),
-                                     options.new_name));
+  const Status undeleted = TrashCallsOf(context).Undelete(
+      options.name, std::string(Trimmed(options.id)), options.new_name);
+  if (!undeleted.ok()) {
+    Error error = undeleted.error();
+    if (error.message.ends_with("a new name")) error.message += " with --as";
+    return error;
+  }
   const bool renamed = !options.new_name.empty();
   return Answer(context, json::UndeletedTopic(renamed ? options.new_name : options.name),
                 "undeleted topic " + options.name + (renamed ? " as " + options.new_name : ""));

@@ -198,6 +198,11 @@ std::vector<std::string> QueueWarnings(const v1::DescribeQueueResponse& queue) {
   std::vector<std::string> warnings;
   for (const v1::QueueBacklog& one : queue.partitions()) {
     if (one.hindrance() != v1::QueueBacklog::NONE) warnings.push_back(HindranceSentence(one));
+    if (one.held_back() > 0 && one.waiting() == 0) {
+      warnings.push_back(Shown({one.topic(), one.partition()}) +
+                         " has records that wait behind an open transaction; `jangada transaction "
+                         "list` names it");
+    }
     if (one.delay_exceeds_retention()) {
       warnings.push_back(Shown({one.topic(), one.partition()}) +
                          " has a delayed record that retention is going to remove before it is "

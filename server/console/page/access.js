@@ -60,10 +60,12 @@ function deleteUser({ name, acls }) {
 
 const mechanismOf = ({ mechanism }) => mechanism.replace("_MECHANISM", "").replaceAll("_", "-");
 
+const needs = "Security/CreateUser"; // all changes of users need the same right
+
 const actionsFor = (user) => [
-  button("Set password", () => setPassword(user), { "aria-label": `Set the password of ${user.name}` }),
+  button("Set password", () => setPassword(user), { needs, "aria-label": `Set the password of ${user.name}` }),
   " ",
-  button("Delete", () => deleteUser(user), { class: "danger", "aria-label": `Delete user ${user.name}` }),
+  button("Delete", () => deleteUser(user), { needs, class: "danger", "aria-label": `Delete user ${user.name}` }),
 ];
 
 export function accessView() {
@@ -81,7 +83,7 @@ export function accessView() {
   });
   const lists = h("div", { hidden: true }, h("h2", {}, "Users"), users.element, acls.element);
   return {
-    content: [titleBar("Users and ACLs", "", button("Create user", createUser), acls.createButton), lists],
+    content: [titleBar("Users and ACLs", "", button("Create user", createUser, { needs }), acls.createButton), lists],
     async refresh() {
       const [listed, rules] = await Promise.all([call("Security/ListUsers"), call("Security/ListAcls")]);
       const counts = new Map();

@@ -80,8 +80,10 @@ function deleteAcl(acl) {
   });
 }
 
+const needs = "Security/CreateAcls"; // deleting needs the same right
+
 const deleteButton = (acl) =>
-  button("Delete", () => deleteAcl(acl), { class: "danger", "aria-label": `Delete: ${sentenceOf(acl)}` });
+  button("Delete", () => deleteAcl(acl), { needs, class: "danger", "aria-label": `Delete: ${sentenceOf(acl)}` });
 
 /** {element, createButton, update(ListAclsResponse)} */
 export function aclSection() {
@@ -101,7 +103,7 @@ export function aclSection() {
   });
   return {
     element: h("section", {}, h("h2", {}, "ACLs"), notes, table.element),
-    createButton: button("Create ACL", createAcl),
+    createButton: button("Create ACL", createAcl, { needs }),
     update({ acls, enforced, warnings }) {
       const unenforced = enforced ? [] : ["This node does not enforce ACLs: its option security.acls is off."];
       show(

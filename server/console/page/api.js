@@ -22,6 +22,12 @@ export function endCalls() {
 /** Relative to the page, for a proxy that adds a prefix; without user:password@, which fetch refuses. */
 export const urlOf = (path) => new URL(path, location.origin + location.pathname);
 
+/** The page's requests have the right fields, so one that the node cannot parse holds a value that was typed. */
+const inFormWords = (message) =>
+  message.startsWith("The body must be a ")
+    ? "A number is too large or not whole, or a text has an invalid character; correct it."
+    : message;
+
 /** Calls a method of the gRPC API, as post() does. */
 export const call = (method, request, options) => post(`api/v1/${method}`, request, options);
 
@@ -45,11 +51,19 @@ export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node, i
   if (response.ok) return JSON.parse(text);
   if (!isClosed && response.headers.get("WWW-Authenticate")?.startsWith("Bearer")) onSessionEnd?.(text);
   const isJson = response.headers.get("Content-Type") === "application/json";
-  const error = new Error(isJson ? JSON.parse(text).message : text);
+  const error = new Error(isJson ? inFormWords(JSON.parse(text).message) : text);
+  error.signedOut = response.status === 401; // for example after the password was changed
   error.denied = isJson && response.status === 403; // the user lacks a right
   error.notFound = isJson && response.status === 404;
   error.hasSession = response.headers.has("Jangada-Session");
   throw error;
+}
+
+/** Rejects if the topic is gone, or another one has its name now. */
+export async function requireSameTopic({ name, topic_id }) {
+  const { topics } = await call("Admin/DescribeTopics", { names: [name] });
+  if (topics[0].topic_id === topic_id) return;
+  throw new Error(`Topic ${name} was deleted and created again, so nothing was changed. Cancel, and look at it again.`);
 }
 
 /** The states of all partitions of these topics, from their leaders. */

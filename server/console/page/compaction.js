@@ -80,7 +80,8 @@ export function compactionTab() {
       show(
         bar,
         h("span", { class: "muted grow" }, introductionOf(topic)),
-        (topic.compacted || topic.awaits_compaction) && button("Compact now", () => compact(topic)),
+        (topic.compacted || topic.awaits_compaction) &&
+          button("Compact now", () => compact(topic), { needs: "Admin/CompactTopic" }),
       );
       list.hidden = !topic.compacted;
       table.update(partitions);

@@ -1,6 +1,8 @@
 // Building and updating elements. Strings always become text nodes: nothing in the console parses markup. Characters
 // that change the direction of text are shown by their code points, so that no name or value passes for another.
 
+import { may } from "./rights.js";
+
 const SVG_TAGS = new Set(["svg", "polyline", "polygon"]);
 
 const DIRECTION_CONTROLS = /\p{Bidi_Control}+/gu;
@@ -65,7 +67,11 @@ function patch(node, model) {
   }
 }
 
-export const button = (text, onclick, attributes) => h("button", { type: "button", onclick, ...attributes }, text);
+/** `needs`: the call that it leads to, such as "Admin/DeleteTopic". It is hidden from a user who may not make that. */
+export function button(text, onclick, { needs, ...attributes } = {}) {
+  return h("button", { type: "button", onclick, "data-needs": needs, hidden: !may(needs), ...attributes }, text);
+}
+
 export const muted = (text) => h("span", { class: "muted" }, text);
 
 /** `tone`: good, notice, warning, critical or muted. */

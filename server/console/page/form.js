@@ -5,6 +5,7 @@ import { dateTime } from "./format.js";
 import { refreshNow } from "./refresh.js";
 
 const TOAST_MS = 8000;
+const SAME_SPOT_PIXELS = 10;
 
 const labelled = (label, control, hint) => h("label", {}, h("span", {}, label), control, hint && h("small", {}, hint));
 
@@ -67,46 +68,84 @@ function toast(text) {
   toastTimer = setTimeout(() => element.replaceChildren(), TOAST_MS);
 }
 
+let lastClick; // also that of Enter on a button
+addEventListener("click", (event) => (lastClick = event), { capture: true });
+
+const submitting = new Map(); // the dialogs whose submit() is under way, each with its view's check
+let checkOfView = () => undefined;
+
+/** `make()` is called when a dialog opens. It may return a function like the dialog's own `check`. */
+export function checkDialogsWith(make) {
+  checkOfView = make;
+}
+
+export function closeDialogs() {
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+}
+
+/** A click opens one dialog. Otherwise a dialog is the next step of another, which must not have been cancelled. */
+function mayOpen(previous) {
+  if (lastClick?.eventPhase) return !previous && lastClick.detail < 2; // the click is being handled
+  return previous ? submitting.has(previous) : submitting.size === 0;
+}
+
+/** The button may have appeared under the pointer, so a second click at the same spot does not press it. */
+function ignoreSecondClick(confirm) {
+  let first = lastClick;
+  confirm.onclick = (click) => {
+    const isSameSpot = first?.detail && Math.hypot(click.x - first.x, click.y - first.y) < SAME_SPOT_PIXELS;
+    if (click.detail > 1 || (click.detail && isSameSpot)) click.preventDefault();
+    first = undefined;
+  };
+}
+
 /**
- * `submit(values)` makes the change and resolves to a sentence that confirms it. If it fails, the dialog stays open
- * with the reason and all that was typed.
+ * `submit(values, signal)` makes the change and resolves to a sentence that confirms it. If it fails, the dialog stays
+ * open with the reason and all that was typed. `signal` is aborted when the dialog closes.
+ * `check(values)` runs before, and rejects if what the dialog has shown is no longer true.
+ * `next(values)` is the address to go to afterwards, unless the user has left meanwhile.
  */
-export function openDialog({ title, text, fields, action, danger, submit }) {
+export function openDialog({ title, text, fields, action, danger, check, submit, next }) {
+  const previous = document.querySelector("dialog[open]");
+  if (!mayOpen(previous)) return;
+  const checkView = previous ? submitting.get(previous) : checkOfView();
+  const closed = new AbortController();
   const error = h("p", { class: "error", role: "alert" });
   const confirm = h("button", { class: danger ? "danger" : "primary" }, action);
+  ignoreSecondClick(confirm);
   const onsubmit = async (event) => {
     event.preventDefault();
-    if (confirm.hasAttribute("aria-disabled")) return; // a second Enter must not produce a second record
+    if (submitting.has(dialog)) return; // a second Enter must not produce a second record
+    submitting.set(dialog, checkView);
     confirm.setAttribute("aria-disabled", true);
     error.textContent = "";
+    const values = valuesOf(event.target);
     try {
-      toast(await submit(valuesOf(event.target)));
+      await Promise.all([checkView?.(), check?.(values)]);
+      if (dialog.open) toast(await submit(values, closed.signal));
+      if (dialog.open && next) location.hash = next(values);
       dialog.close();
     } catch (failure) {
       if (dialog.open) show(error, failure.message);
-      else toast(failure.message);
+      else if (failure.name !== "AbortError") toast(failure.message);
     }
+    submitting.delete(dialog);
     confirm.removeAttribute("aria-disabled");
     refreshNow();
   };
+  const onclose = () => {
+    closed.abort();
+    dialog.remove();
+  };
+  const onkeydown = (event) => {
+    if (event.key === "Enter" && event.repeat) event.preventDefault(); // it is still held from opening the dialog
+  };
+  const cancel = button("Cancel", () => dialog.close());
+  const buttons = h("div", { class: "bar" }, h("span", { class: "grow" }), cancel, confirm);
   const dialog = h(
     "dialog",
-    { "aria-label": title, onclose: () => dialog.remove() },
-    h(
-      "form",
-      { onsubmit },
-      h("h2", {}, title),
-      h("p", { class: "muted" }, text),
-      fields,
-      error,
-      h(
-        "div",
-        { class: "bar" },
-        h("span", { class: "grow" }),
-        button("Cancel", () => dialog.close()),
-        confirm,
-      ),
-    ),
+    { "aria-label": title, onclose, onkeydown },
+    h("form", { onsubmit }, h("h2", {}, title), h("p", { class: "muted" }, text), fields, error, buttons),
   );
   document.body.append(dialog);
   dialog.showModal();

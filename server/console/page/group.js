@@ -9,19 +9,37 @@ import { LAG_COLUMNS, groupState, totalLagOf, typeOf, withMissed } from "./group
 import { resetOffsets } from "./reset_offsets.js";
 import { Table } from "./table.js";
 
-function deleteGroup(name) {
+const committedRows = (group) => group.partitions.filter((row) => row.committed_offset >= 0);
+const offsetsOf = (group) =>
+  String(committedRows(group).map((row) => [row.topic, row.partition, row.committed_offset]));
+
+function deleteGroup(name, group) {
+  const topics = [...new Set(committedRows(group).map((row) => row.topic))].join(", ");
   openDialog({
     title: `Delete group ${name}`,
-    text: "Its committed offsets are lost for good. The records stay.",
+    text: `Its committed offsets${topics && ` in ${topics}`} are lost for good. The records stay.`,
     action: "Delete",
     danger: true,
+    async check() {
+      const now = await call("ConsumerGroup/DescribeGroup", { group: name });
+      // The node refuses a group that has members, and says so.
+      if (now.members.length > 0 || offsetsOf(now) === offsetsOf(group)) return;
+      throw new Error("The group's offsets have changed, so it was not deleted. Cancel, and look at it again.");
+    },
+    next: () => route("groups"),
     async submit() {
       await call("ConsumerGroup/DeleteGroup", { group: name });
-      location.hash = route("groups");
       return `Deleted group ${name}.`;
     },
   });
 }
+
+const actionsFor = (name, group) => [
+  group.partitions.length > 0 &&
+    button("Reset offsets", () => resetOffsets(name, group), { needs: "ConsumerGroup/CommitOffsets" }),
+  " ",
+  button("Delete group", () => deleteGroup(name, group), { class: "danger", needs: "ConsumerGroup/DeleteGroup" }),
+];
 
 /** Leads to the record that the group reads next. */
 function committedOffset({ topic, partition, committed_offset: offset }) {
@@ -58,7 +76,7 @@ function whyRebalanced({ last_rebalance: last }) {
 
 export function groupView(name) {
   const subtitle = h("span");
-  const reset = h("span");
+  const actions = h("span");
   const rebalance = h("p");
   const charts = h("div", { class: "charts" });
   const partitions = new Table({
@@ -72,12 +90,7 @@ export function groupView(name) {
   const committed = new Rate();
   return {
     content: [
-      titleBar(
-        name,
-        subtitle,
-        reset,
-        button("Delete group", () => deleteGroup(name), { class: "danger" }),
-      ),
+      titleBar(name, subtitle, actions),
       charts,
       h("h2", {}, "Partitions"),
       partitions.element,
@@ -96,7 +109,7 @@ export function groupView(name) {
       const qualifier = isKnown && !lag.complete ? ", at least" : "";
       show(subtitle, groupState(group), ` · ${typeOf(group)} group · coordinated by node ${group.coordinator_node_id}`);
       show(rebalance, whyRebalanced(group));
-      show(reset, group.partitions.length > 0 && button("Reset offsets", () => resetOffsets(name, group)));
+      show(actions, actionsFor(name, group));
       show(
         charts,
         chart(`Lag in records${qualifier}`, lagRecords, count),

@@ -1,12 +1,17 @@
 // Starts the console: opens the view that the address names, and keeps it and the health in the header fresh.
 //
-// A view is {content, refresh(), onStatus(), onStatusDenied(), close()}: its elements, an async function that fetches
-// and shows its data, and optionally what to do when status.js has news or is refused, and when the user leaves.
+// A view is {content, refresh(), onStatus(), onStatusDenied(), dialogCheck(), close()}: its elements, an async function
+// that fetches and shows its data, and optionally what to do when status.js has news or is refused, what its dialogs
+// check (form.js), and what to do when the user leaves.
+//
+// No view handles a failed refresh by itself. What could not be refreshed is faded, what does not exist is hidden, and
+// when the user loses a right the view is built again, so that it keeps nothing that the node now refuses.
 
 import { accessView } from "./access.js";
 import { endCalls, urlOf, whenSessionEnds } from "./api.js";
 import { backupView } from "./backup.js";
 import { badge, button, h, show, titleBar } from "./dom.js";
+import { checkDialogsWith, closeDialogs } from "./form.js";
 import { plural } from "./format.js";
 import { groupView } from "./group.js";
 import { groupsView } from "./groups.js";
@@ -18,10 +23,11 @@ import { overview } from "./overview.js";
 import { queueView } from "./queue.js";
 import { queuesView } from "./queues.js";
 import { quotasView } from "./quotas.js";
-import { poll, stopAllPolling } from "./refresh.js";
+import { poll, refreshNow, stopAllPolling } from "./refresh.js";
+import { fetchDeniedCalls, setDeniedCalls } from "./rights.js";
 import { resumeView, saveView } from "./saved_view.js";
 import { currentUser, endSession, isSignedIn, signOut } from "./session.js";
-import { refreshStatus, status } from "./status.js";
+import { forgetStatus, refreshStatus, status } from "./status.js";
 import { topicView } from "./topic.js";
 import { topicsView } from "./topics.js";
 import { transactionsView } from "./transactions.js";
@@ -29,7 +35,10 @@ import { transactionsView } from "./transactions.js";
 const main = document.querySelector("main");
 const failures = { status: null, view: null };
 let view;
-let stopPolling;
+let stopPolling = [];
+let statusDenial; // why the user gets no status
+
+const isRefusal = (failure) => failure?.denied || failure?.signedOut;
 
 function parseAddress() {
   const [path, query] = location.hash.slice(2).split("?");
@@ -68,30 +77,65 @@ function viewAt({ section, name, tab, query }) {
   }
 }
 
-function navigate() {
-  stopPolling?.();
+function buildView() {
   view?.close?.();
-  document.querySelector("dialog")?.close();
-  const address = parseAddress();
-  view = viewAt(address);
+  view = viewAt(parseAddress());
   main.replaceChildren(...view.content);
+  showStatusInView();
+}
+
+function showStatusInView() {
+  if (status) view.onStatus?.();
+  else if (statusDenial) view.onStatusDenied?.(statusDenial);
+}
+
+function navigate() {
+  for (const stop of stopPolling) stop();
+  closeDialogs();
+  buildView();
+  showFailure("view", null);
+  const address = parseAddress();
   for (const link of document.querySelectorAll("header nav a")) {
     link.setAttribute("aria-current", link.hash === `#/${address.section}` && "page");
   }
   const heading = main.querySelector("h1");
   document.title = `${heading.textContent} · Jangada`;
   ((address.tab && main.querySelector("nav [aria-current]")) || heading).focus();
-  if (status) view.onStatus?.();
-  showFailure("view", null);
-  stopPolling = poll(view.refresh, (failure) => showFailure("view", failure));
+  stopPolling = [poll(() => view.refresh(), onRefreshed), pollRights(address)];
 }
 
-/** What could not be refreshed stays on the page, faded. */
+function onRefreshed(failure) {
+  if (isRefusal(failure) && !isRefusal(failures.view)) buildView();
+  showFailure("view", failure);
+}
+
+function pollRights({ section, name }) {
+  const subject = { topics: { topic: name }, groups: { group: name }, queues: { group: name } }[section];
+  let before, denied;
+  return poll(
+    async () => (denied = await fetchDeniedCalls(subject)),
+    (failure) => {
+      if (failure) return; // the other polls report it
+      setDeniedCalls(denied);
+      if (before && denied.some((method) => !before.includes(method))) {
+        buildView();
+        refreshNow();
+      }
+      before = denied;
+    },
+  );
+}
+
 function showFailure(source, failure) {
   failures[source] = failure;
   const first = failures.status ?? failures.view;
-  show(document.getElementById("failure"), first?.message, first?.unreachable && otherConsoles());
+  const isAbsent = Boolean(isRefusal(failures.view) || (failures.view?.notFound && parseAddress().name));
+  const banner = document.getElementById("failure");
+  const signIn = first?.signedOut && [" ", h("a", { href: urlOf("") }, "Sign in again")];
+  show(banner, first?.message, first?.unreachable && otherConsoles(), signIn);
+  banner.className = isAbsent && !failures.status ? "muted" : "error";
   main.classList.toggle("stale", Boolean(first));
+  main.classList.toggle("absent", isAbsent);
 }
 
 function healthBadge() {
@@ -115,10 +159,10 @@ function closePage() {
   endCalls();
   removeEventListener("hashchange", navigate);
   view.close?.();
-  document.querySelector("dialog")?.close();
+  closeDialogs();
   for (const element of document.querySelectorAll("header > :not(.brand), #failure, #toast")) element.remove();
   main.replaceChildren();
-  main.classList.remove("stale");
+  main.className = "";
   document.title = "Jangada";
 }
 
@@ -168,6 +212,7 @@ function focusSearch(event) {
 addEventListener("hashchange", navigate);
 addEventListener("keydown", focusSearch);
 whenSessionEnds(showSessionEnd);
+checkDialogsWith(() => view.dialogCheck?.());
 resumeView();
 navigate();
 const stopAskingForUser = poll(showUser, (failure) => {
@@ -184,14 +229,15 @@ async function refreshCluster() {
 }
 
 poll(refreshCluster, (failure) => {
-  if (failure?.denied) {
-    // A user who may not describe the cluster can still work with topics and groups.
-    showFailure("status", null);
-    show(document.getElementById("health"));
-    view.onStatusDenied?.(failure.message);
-    return;
+  // A user who may not describe the cluster can still work with topics and groups.
+  statusDenial = failure?.denied && failure.message;
+  if (isRefusal(failure) && status) {
+    forgetStatus();
+    buildView();
+    refreshNow();
   }
-  showFailure("status", failure);
-  show(document.getElementById("health"), failure ? badge("critical", "No answer") : healthBadge());
-  if (!failure) view.onStatus?.();
+  showFailure("status", statusDenial ? null : failure);
+  const trouble = failure && badge("critical", failure.signedOut ? "Not signed in" : "No answer");
+  show(document.getElementById("health"), !statusDenial && (trouble ?? healthBadge()));
+  showStatusInView();
 });

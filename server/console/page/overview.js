@@ -12,8 +12,7 @@ import { Table } from "./table.js";
 
 const SHOWN_GROUPS = 5;
 const SHOWN_QUEUES = 5;
-const oldestFirst = (a, b) =>
-  b.hindrances.length - a.hindrances.length || b.oldest_age_ms - a.oldest_age_ms || b.dead - a.dead;
+const oldestFirst = (a, b) => b.causes.length - a.causes.length || b.oldest_age_ms - a.oldest_age_ms || b.dead - a.dead;
 const worstFirst = (a, b) => b.missed_records - a.missed_records || b.lag_ms - a.lag_ms;
 
 /** The sentences are the node's, the same that `jangada status` prints. */
@@ -37,6 +36,7 @@ export function overview() {
   });
   const queues = new Table({ label: "queues", columns: QUEUE_COLUMNS });
   const queueSection = h("section", { hidden: true }, h("h2", {}, "Queues furthest behind"), queues.element);
+  const groupSection = h("section", { hidden: true }, h("h2", {}, "Groups furthest behind"), groups.element);
   const bytesPerSecond = (value) => `${size(value)}/s`;
   return {
     content: [
@@ -47,7 +47,7 @@ export function overview() {
         "div",
         { class: "columns" },
         h("section", {}, h("h2", {}, "Nodes"), nodes.element),
-        h("section", {}, h("h2", {}, "Groups furthest behind"), groups.element),
+        groupSection,
       ),
       queueSection,
     ],
@@ -73,6 +73,7 @@ export function overview() {
         ),
       );
       nodes.update();
+      groupSection.hidden = false;
       groups.update([...status.groups].sort(worstFirst).slice(0, SHOWN_GROUPS));
     },
   };

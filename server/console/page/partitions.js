@@ -51,7 +51,7 @@ function moveLeader(state) {
   } = state;
   const choices = successors(state).map((id) => [id, `Node ${id}${id === preferred ? " (preferred)" : ""}`]);
   openDialog({
-    title: `Move the leader of partition ${partition}`,
+    title: `Move the leader of partition ${partition} of ${topic}`,
     text: `Node ${leader} leads now. The new leader becomes the preferred one; no records are copied.`,
     fields: [select("New leader", "node", choices)],
     action: "Move",
@@ -68,7 +68,7 @@ function moveLeader(state) {
 
 function changeReplicas({ topic, partition, desired_replicas: current }) {
   openDialog({
-    title: `Change the replicas of partition ${partition}`,
+    title: `Change the replicas of partition ${partition} of ${topic}`,
     text: [
       "New replicas copy the partition at full speed. For all partitions, at a bounded speed: ",
       h("code", {}, `jangada topic alter ${topic} --replicas N`),
@@ -85,10 +85,11 @@ function changeReplicas({ topic, partition, desired_replicas: current }) {
 }
 
 function actionsFor(state) {
+  const needs = "Admin/MovePartition";
   return [
-    button("Move leader", () => moveLeader(state), { disabled: successors(state).length === 0 }),
+    button("Move leader", () => moveLeader(state), { needs, disabled: successors(state).length === 0 }),
     " ",
-    button("Change replicas", () => changeReplicas(state)),
+    button("Change replicas", () => changeReplicas(state), { needs }),
   ];
 }
 

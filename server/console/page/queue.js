@@ -1,6 +1,6 @@
 // One queue: its backlog by partition, its workers and settings; its dead records; deleting it.
 
-import { call } from "./api.js";
+import { call, requireSameTopic } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
 import { DeadRecords } from "./dead_records.js";
 import { badge, button, h, link, muted, route, show, titleBar } from "./dom.js";
@@ -11,17 +11,28 @@ import { Table } from "./table.js";
 
 const MAX_NAMED_RANGES = 5;
 
-function deleteQueue(name) {
+const topicsOf = (queue) =>
+  [...new Set([...queue.partitions, ...queue.silent_partitions].map((row) => row.topic))].sort();
+
+function deleteQueue(name, queue) {
+  const topics = topicsOf(queue).join(", ");
   openDialog({
     title: `Delete queue ${name}`,
-    text: "Its settings, and which records are done, delayed or dead, are lost for good. Its topics stay.",
+    text: [
+      "Its settings, and which records are done, delayed or dead, are lost for good.",
+      topics && ` The topics that it reads stay: ${topics}.`,
+    ],
     fields: [input("Type the queue's name to confirm", "name", { required: true })],
     action: "Delete",
     danger: true,
+    async check() {
+      if (topicsOf(await call("Queue/DescribeQueue", { queue: name })).join(", ") === topics) return;
+      throw new Error("The queue reads other topics now, so it was not deleted. Cancel, and look at it again.");
+    },
+    next: () => route("queues"),
     async submit(values) {
       if (values.name !== name) throw new Error(`Type ${name} to delete the queue.`);
       await call("Queue/DeleteQueue", { queue: name });
-      location.hash = route("queues");
       return `Deleted queue ${name}.`;
     },
   });
@@ -52,13 +63,16 @@ function redrive(name, partitions) {
   const dead = new Map();
   for (const row of partitions) dead.set(row.topic, (dead.get(row.topic) ?? 0) + Number(row.dead));
   const choices = [...dead]
+    .filter(([, records]) => records > 0)
     .sort((a, b) => b[1] - a[1])
     .map(([topic, records]) => [topic, `${topic} (${plural(records, "dead record")})`]);
   openDialog({
     title: `Redrive queue ${name}`,
-    text: "The topic's dead records are delivered again, to this queue alone. Their deliveries count from one.",
+    text: "All dead records of the topic are delivered again, to this queue alone. Their deliveries count from one.",
     fields: [select("Topic", "topic", choices)],
     action: "Redrive",
+    check: ({ topic }) =>
+      requireSameTopic({ name: topic, topic_id: partitions.find((row) => row.topic === topic).topic_id }),
     async submit({ topic }) {
       return reportOf((await call("Queue/RedriveQueue", { queue: name, places: { topic } })).partitions);
     },
@@ -71,8 +85,22 @@ function startOffset({ topic, partition, start_offset: offset, silent }) {
   return silent ? UNKNOWN : h("a", { href, title: "Show the records from here" }, offset);
 }
 
-const troubleCell = (row) =>
-  row.silent ? badge("warning", "no answer") : [troublesOf(row), h("small", {}, row.hindrance_detail)];
+function troubleCell(row) {
+  if (row.silent) return badge("warning", "no answer");
+  const lost = row.lost > 0 && h("small", {}, `${count(row.lost)} deleted unfinished`);
+  return [troublesOf(row), h("small", {}, row.hindrance_detail), lost];
+}
+
+/** A row for each partition, with the id of its topic. */
+async function partitionRows(name, queue) {
+  const names = topicsOf(queue);
+  const { topics } = names.length > 0 ? await call("Admin/DescribeTopics", { names }) : { topics: [] };
+  const ids = new Map(topics.map((topic) => [topic.name, topic.topic_id]));
+  return [
+    ...queue.silent_partitions.map((row) => ({ ...row, ...totalOf([], 1) })),
+    ...queue.partitions.map((row) => ({ ...row, ...totalOf([row]) })),
+  ].map((row) => ({ ...row, queue: name, topic_id: ids.get(row.topic) }));
+}
 
 const PARTITION_COLUMNS = [
   { title: "Topic", cell: (row) => [link("topics", row.topic), " ", troubleCell(row)], sort: (row) => row.topic },
@@ -101,22 +129,19 @@ const SETTING_COLUMNS = [
 
 export function queueView(name) {
   const subtitle = h("span");
-  const redriving = h("span");
+  const actions = h("span");
+  const causes = h("ul", { class: "causes card", "aria-label": "Status", hidden: true });
   const charts = h("div", { class: "charts" });
   const partitions = new Table({ label: "partitions", columns: PARTITION_COLUMNS, empty: "It reads no topic." });
   const workers = new Table({ label: "workers", columns: WORKER_COLUMNS, empty: "No worker is in the queue now." });
   const settings = new Table({ label: "settings", columns: SETTING_COLUMNS });
   const history = { waiting: new Series(), oldest_age_ms: new Series(), dead: new Series() };
   const accepted = new Rate();
-  const dead = new DeadRecords(name);
+  const dead = new DeadRecords();
   return {
     content: [
-      titleBar(
-        name,
-        subtitle,
-        redriving,
-        button("Delete queue", () => deleteQueue(name), { class: "danger" }),
-      ),
+      titleBar(name, subtitle, actions),
+      causes,
       charts,
       h("h2", {}, "Partitions"),
       partitions.element,
@@ -128,11 +153,22 @@ export function queueView(name) {
     ],
     async refresh() {
       const queue = await call("Queue/DescribeQueue", { queue: name });
-      const total = totalOf(queue.partitions, queue.silent_partitions.length);
+      const rows = await partitionRows(name, queue);
+      const total = { ...totalOf(queue.partitions, queue.silent_partitions.length), causes: queue.causes };
       for (const [field, series] of Object.entries(history)) series.add(total.silent ? undefined : total[field]);
       accepted.observe(queue.partitions.map((row) => [`${row.topic}/${row.partition}`, row.accepted_total]));
       show(subtitle, queueState(total, queue.workers.length));
-      show(redriving, total.dead > 0 && button("Redrive dead records", () => redrive(name, queue.partitions)));
+      show(
+        actions,
+        total.dead > 0 && button("Redrive dead records", () => redrive(name, rows), { needs: "Queue/RedriveQueue" }),
+        " ",
+        button("Delete queue", () => deleteQueue(name, queue), { class: "danger", needs: "Queue/DeleteQueue" }),
+      );
+      causes.hidden = queue.causes.length === 0;
+      show(
+        causes,
+        queue.causes.map(({ text }) => h("li", {}, badge("notice", "notice"), h("span", {}, text))),
+      );
       show(
         charts,
         chart("Waiting", history.waiting, count),
@@ -140,13 +176,10 @@ export function queueView(name) {
         chart("Dead", history.dead, count),
         chart("Records accepted", accepted, (value) => `${count(value)}/s`),
       );
-      partitions.update([
-        ...queue.silent_partitions.map((row) => ({ ...row, ...totalOf([], 1) })),
-        ...queue.partitions.map((row) => ({ ...row, ...totalOf([row]) })),
-      ]);
+      partitions.update(rows);
       workers.update(queue.workers);
       settings.update(queue.settings.sort((a, b) => a.is_default - b.is_default));
-      await dead.update(queue.partitions);
+      await dead.update(rows);
     },
   };
 }

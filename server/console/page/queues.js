@@ -1,12 +1,11 @@
 // The list of queues, and the columns that it shares with the view of one queue.
 
 import { call } from "./api.js";
-import { badge, link, titleBar } from "./dom.js";
+import { badge, h, link, titleBar } from "./dom.js";
 import { UNKNOWN, count, duration, plural, sum } from "./format.js";
 import { Table } from "./table.js";
 
-const HINDRANCES = { FULL: "full", DEAD_LETTERS: "cannot write dead letters", DAMAGED: "damaged record",
-  BUCKET: "cannot read the bucket" };
+const BEHIND_MS = 60_000;
 
 /** The figures of several QueueBacklogs together. `silent`: so many partitions have not answered. */
 export function totalOf(backlogs, silent = 0) {
@@ -15,40 +14,40 @@ export function totalOf(backlogs, silent = 0) {
     waiting: total("waiting"),
     in_flight: total("in_flight"),
     delayed: total("delayed"),
-    dead: total("dead") + total("dying"),
+    held_back: total("held_back"),
+    dead: total("dead"),
+    dying: total("dying"),
     lost: total("lost_total"),
     oldest_age_ms: backlogs.reduce((oldest, row) => Math.max(oldest, row.oldest_age_ms), 0),
-    hindrances: [...new Set(backlogs.map((row) => row.hindrance))].filter((one) => one !== "NONE"),
-    delay_exceeds_retention: backlogs.some((row) => row.delay_exceeds_retention),
+    causes: [...new Map(backlogs.flatMap((row) => row.causes).map((cause) => [cause.label, cause])).values()],
     silent,
   };
 }
 
 /** A figure that lacks a partition is a lower bound. */
-function figureColumn(title, field, format) {
-  const cell = (row) => {
+function figureColumn(title, field, format, note) {
+  const figure = (row) => {
     if (row.silent === 0) return format(row[field]);
     return row[field] > 0 ? `at least ${format(row[field])}` : UNKNOWN;
   };
+  const cell = (row) => [figure(row), note?.(row) && h("small", {}, note(row))];
   return { title, number: true, cell, sort: (row) => row[field] };
 }
 
 /** For rows of totalOf(). */
 export const BACKLOG_COLUMNS = [
-  figureColumn("Waiting", "waiting", count),
+  figureColumn("Waiting", "waiting", count, (row) => row.held_back > 0 && `and ${count(row.held_back)} held back`),
   figureColumn("In flight", "in_flight", count),
   figureColumn("Delayed", "delayed", count),
-  figureColumn("Dead", "dead", count),
+  figureColumn("Dead", "dead", count, (row) => row.dying > 0 && `and ${count(row.dying)} dying`),
   figureColumn("Oldest", "oldest_age_ms", duration),
 ];
 
-/** Badges for what is wrong with a row of totalOf(). */
-export const troublesOf = ({ hindrances, silent, lost, delay_exceeds_retention: expires }) =>
+/** Badges for what is wrong with a row of totalOf(). The node finds the causes, by the rules of `jangada status`. */
+export const troublesOf = ({ causes, silent }) =>
   [
-    ...hindrances.map((one) => badge("critical", HINDRANCES[one] ?? "stuck")),
+    ...causes.map(({ label }) => badge("warning", label)),
     silent > 0 && badge("warning", `${plural(silent, "partition")} without an answer`),
-    lost > 0 && badge("warning", `${count(lost)} deleted unfinished`),
-    expires && badge("warning", "a delay exceeds retention"),
   ]
     .filter(Boolean)
     .map((one) => [one, " "]);
@@ -56,7 +55,10 @@ export const troublesOf = ({ hindrances, silent, lost, delay_exceeds_retention: 
 export function queueState(total, workers) {
   const troubles = troublesOf(total);
   if (workers === 0) return [troubles, badge(total.waiting > 0 ? "warning" : "muted", "no workers")];
-  return troubles.length > 0 ? troubles : badge("good", total.waiting + total.in_flight > 0 ? "working" : "idle");
+  if (troubles.length > 0) return troubles;
+  if (total.oldest_age_ms >= BEHIND_MS) return badge("notice", `${duration(total.oldest_age_ms)} behind`);
+  if (total.waiting + total.in_flight > 0) return badge("good", "working");
+  return total.held_back > 0 ? badge("notice", "waits for a transaction") : badge("good", "idle");
 }
 
 export const QUEUE_COLUMNS = [

@@ -92,10 +92,16 @@ function deleteQuota(quota) {
   });
 }
 
+const needs = "Quotas/AlterQuotas";
+
 const actionsFor = (quota) => [
-  button("Change", () => changeQuota(quota), { "aria-label": `Change the quota of ${whom(quota)}` }),
+  button("Change", () => changeQuota(quota), { needs, "aria-label": `Change the quota of ${whom(quota)}` }),
   " ",
-  button("Delete", () => deleteQuota(quota), { class: "danger", "aria-label": `Delete the quota of ${whom(quota)}` }),
+  button("Delete", () => deleteQuota(quota), {
+    needs,
+    class: "danger",
+    "aria-label": `Delete the quota of ${whom(quota)}`,
+  }),
 ];
 
 const COLUMNS = [
@@ -117,7 +123,11 @@ export function quotasView() {
   const throttled = h("div", { class: "warning" });
   const table = new Table({ label: "quotas", columns: COLUMNS, empty: "There are no quotas.", filterBy: whom });
   return {
-    content: [titleBar("Quotas", "bytes a second at each node", button("Set quota", addQuota)), throttled, table.element],
+    content: [
+      titleBar("Quotas", "bytes a second at each node", button("Set quota", addQuota, { needs })),
+      throttled,
+      table.element,
+    ],
     async refresh() {
       table.update((await call("Quotas/ListQuotas")).quotas);
     },

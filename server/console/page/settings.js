@@ -97,8 +97,9 @@ function addPartitions({ name, partitions }) {
 
 export function settingsTab(name) {
   const actions = h("div", { class: "bar below" });
+  const needs = "Admin/AlterTopicConfigs";
   const change = (setting) =>
-    button("Change", () => changeSetting(name, setting), { "aria-label": `Change ${setting.key}` });
+    button("Change", () => changeSetting(name, setting), { needs, "aria-label": `Change ${setting.key}` });
   const table = new Table({
     label: "settings",
     columns: [
@@ -117,10 +118,13 @@ export function settingsTab(name) {
       );
       show(
         actions,
-        button("Change another setting", () => changeSetting(name)),
-        button("Add partitions", () => addPartitions(topic)),
+        button("Change another setting", () => changeSetting(name), { needs }),
+        button("Add partitions", () => addPartitions(topic), { needs: "Admin/CreatePartitions" }),
         h("span", { class: "grow" }),
-        button("Delete topic", () => deleteTopic(name, offsetCount(partitions)), { class: "danger" }),
+        button("Delete topic", () => deleteTopic(name, offsetCount(partitions)), {
+          class: "danger",
+          needs: "Admin/DeleteTopic",
+        }),
       );
     },
   };

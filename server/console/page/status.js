@@ -6,11 +6,16 @@ import { sum } from "./format.js";
 
 const TIMEOUT_MS = 8000; // the node answers within about a second, or it hangs
 
-/** The latest GetStatusResponse; null before the first. */
+/** The latest GetStatusResponse; null before the first, and while the user may not have it. */
 export let status = null;
 
 export const traffic = { produced_records: new Rate(), produced_bytes: new Rate(), fetched_bytes: new Rate() };
 export const totalLag = new Series();
+
+export function forgetStatus() {
+  status = null;
+  for (const series of [totalLag, ...Object.values(traffic)]) series.add(undefined);
+}
 
 export async function refreshStatus() {
   const request = { utc_offset_minutes: -new Date().getTimezoneOffset(), with_groups: true, with_traffic: true };

@@ -1,19 +1,19 @@
 // One topic: its figures and its tabs. A tab is {content, update(topic, partitions), reload(), close()}; the last two
 // are optional.
 
-import { call, describePartitions } from "./api.js";
+import { call, describePartitions, requireSameTopic } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
 import { compactionTab, dirtyBytes } from "./compaction.js";
 import { button, h, route, show, titleBar } from "./dom.js";
 import { count, plural, size } from "./format.js";
 import { mirrorTab } from "./mirror.js";
-import { endOffsets, healthOf, offsetCount, partitionsTab } from "./partitions.js";
+import { endOffsets, offsetCount, partitionsTab } from "./partitions.js";
 import { produceRecord } from "./produce.js";
 import { recordsTab } from "./records.js";
 import { settingsTab } from "./settings.js";
 import { refreshSizes, sizeOf } from "./sizes.js";
 import { groupsTab } from "./topic_groups.js";
-import { isInternal } from "./topics.js";
+import { isInternal, topicState } from "./topics.js";
 
 const TABS = [
   { id: "records", title: "Records", open: recordsTab },
@@ -47,7 +47,7 @@ function summaryOf(topic, partitions) {
     topic.compacted ? "compacted" : offsets === undefined ? "offsets unknown" : plural(offsets, "offset"),
     bytes === undefined ? "size unknown" : size(bytes),
   ];
-  return [healthOf(partitions), facts.map((fact) => [" · ", h("span", { class: "fact" }, fact)])];
+  return [topicState(topic.name, partitions), facts.map((fact) => [" · ", h("span", { class: "fact" }, fact)])];
 }
 
 export function topicView(name, tabId, query) {
@@ -57,6 +57,7 @@ export function topicView(name, tabId, query) {
   const subtitle = h("span");
   const actions = h("span");
   const charts = h("div", { class: "charts below" });
+  let shown; // the topic
   const links = tabs.map(({ id, title }) =>
     h("a", { href: route("topics", name, id), "aria-current": id === current.id && "page" }, title),
   );
@@ -69,15 +70,21 @@ export function topicView(name, tabId, query) {
         },
         partitions,
       ] = await Promise.all([call("Admin/DescribeTopics", { names: [name] }), describePartitions([name])]);
+      shown = topic;
       show(subtitle, summaryOf(topic, partitions));
       const takesRecords = !isInternal(name) && !topic.is_mirror;
       show(
         actions,
-        takesRecords && button("Produce record", () => produceRecord(topic, tab.reload), { class: "primary" }),
+        takesRecords &&
+          button("Produce record", () => produceRecord(topic, tab.reload), { class: "primary", needs: "Log/Produce" }),
       );
       show(charts, chartsOf(topic, partitions));
       await Promise.all([tab.update(topic, partitions), refreshSizes()]);
       show(subtitle, summaryOf(topic, partitions));
+    },
+    dialogCheck() {
+      const topic = shown;
+      return topic && (() => requireSameTopic(topic));
     },
     close: tab.close,
   };

@@ -3,11 +3,12 @@
 
 import { call, describePartitions } from "./api.js";
 import { Rate, sparkline } from "./chart.js";
-import { button, h, link, muted, route, show, titleBar } from "./dom.js";
+import { badge, button, h, link, muted, route, show, titleBar } from "./dom.js";
 import { input, numberInput, openDialog, parsePairs, textArea } from "./form.js";
 import { count, ifKnown, size } from "./format.js";
 import { endOffsets, healthOf, offsetCount } from "./partitions.js";
 import { refreshNow } from "./refresh.js";
+import { may } from "./rights.js";
 import { refreshSizes, sizeOf } from "./sizes.js";
 import { status } from "./status.js";
 import { Table } from "./table.js";
@@ -15,6 +16,18 @@ import { trashSection } from "./trash.js";
 import { withoutUnit } from "./units.js";
 
 export const isInternal = (name) => ["__consumer_offsets", "__transaction_state"].includes(name);
+
+/** The health of its partitions, and the causes of the status that name it. It is green only without any. */
+export function topicState(name, partitions) {
+  const health = healthOf(partitions);
+  const causes = (status?.causes ?? [])
+    .filter((cause) => cause.topics.includes(name))
+    .map(({ severity, kind, text }) =>
+      h("span", { title: text }, badge(severity.toLowerCase(), kind.replaceAll("_", " "))),
+    );
+  const badges = causes.length > 0 && health.classList.contains("good") ? causes : [health, ...causes];
+  return badges.map((one, i) => [i > 0 && " ", one]);
+}
 
 function createTopic() {
   openDialog({
@@ -29,6 +42,7 @@ function createTopic() {
       }),
     ],
     action: "Create",
+    next: ({ name }) => route("topics", name.trim()),
     async submit(values) {
       const name = values.name.trim();
       await call("Admin/CreateTopic", {
@@ -37,7 +51,6 @@ function createTopic() {
         replication_factor: Number(values.replicas),
         configs: Object.fromEntries(parsePairs(values.configs).map(([key, value]) => [key, withoutUnit(key, value)])),
       });
-      location.hash = route("topics", name);
       return `Created topic ${name}.`;
     },
   });
@@ -48,9 +61,9 @@ const isUnknown = () => status && !status.partitions;
 
 export function topicsView() {
   const subtitle = h("span");
-  const create = button("Create topic", createTopic, { class: "primary" });
+  const create = button("Create topic", createTopic, { class: "primary", needs: "Admin/CreateTopic" });
   const trash = trashSection();
-  let details = new Map(); // of the topics in view, by id: {partitions, rate}
+  let details = new Map(); // of the topics in view, by id: {name, partitions, rate}
   const detailCell = (cell) => (topic) => details.has(topic.topic_id) && cell(details.get(topic.topic_id));
   const countColumn = (title, valueOf) => ({
     title,
@@ -66,7 +79,7 @@ export function topicsView() {
         cell: ({ name }) => [link("topics", name), isInternal(name) && muted(" internal")],
         sort: (topic) => topic.name,
       },
-      { title: "State", cell: detailCell(({ partitions }) => healthOf(partitions)) },
+      { title: "State", cell: detailCell(({ name, partitions }) => topicState(name, partitions)) },
       countColumn("Partitions", (topic) => topic.partitions),
       countColumn("Replicas", (topic) => topic.replication_factor),
       { title: "Offsets", number: true, cell: detailCell(({ partitions }) => ifKnown(offsetCount(partitions), count)) },
@@ -85,7 +98,9 @@ export function topicsView() {
     empty: () =>
       isUnknown()
         ? "This node does not know the topics now."
-        : "There are no topics yet. Create one with the button above.",
+        : may("Admin/CreateTopic")
+          ? "There are no topics yet. Create one with the button above."
+          : "There are no topics that you may see.",
     filterBy: (topic) => topic.name,
     onBrowse: refreshNow,
   });
@@ -102,7 +117,7 @@ export function topicsView() {
           const partitions = states.filter((state) => state.topic === name);
           const rate = details.get(topic_id)?.rate ?? new Rate();
           rate.observe(endOffsets(partitions));
-          return [topic_id, { partitions, rate }];
+          return [topic_id, { name, partitions, rate }];
         }),
       );
       table.update();

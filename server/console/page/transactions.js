@@ -41,12 +41,14 @@ function partitionsOf({ partitions, partition_count }) {
   return lines.length ? lines : "nothing";
 }
 
-function abort({ transactional_id, start_ms }) {
+function abort(transaction) {
+  const { transactional_id, start_ms } = transaction;
   openDialog({
     title: `Abort the transaction of ${transactional_id}`,
     text:
       `It began at ${timeOf(start_ms)}. Its records and offsets never take effect, and readers go on. ` +
       "Its producer gets an error and can do the work again.",
+    fields: h("div", {}, "It holds back: ", partitionsOf(transaction)),
     action: "Abort",
     danger: true,
     async submit() {
@@ -59,7 +61,11 @@ function abort({ transactional_id, start_ms }) {
 
 const abortButton = (row) =>
   row.state === "TRANSACTION_STATE_ONGOING" &&
-  button("Abort", () => abort(row), { class: "danger", "aria-label": `Abort ${row.transactional_id}` });
+  button("Abort", () => abort(row), {
+    class: "danger",
+    needs: "Transactions/Abort",
+    "aria-label": `Abort ${row.transactional_id}`,
+  });
 
 const COLUMNS = [
   { title: "Transactional id", cell: (row) => row.transactional_id, sort: (row) => row.transactional_id },

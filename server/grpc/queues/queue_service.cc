@@ -8,6 +8,7 @@
 #include "server/broker/queue_messages.h"
 #include "server/broker/requester.h"
 #include "server/cluster/queue_config.h"
+#include "server/diagnosis/stuck_queues.h"
 #include "server/grpc/call/loaded_metadata.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/queue_leaders.h"
@@ -104,6 +105,11 @@ void ServeDeleteQueue(UnaryCall* call, const v1::DeleteQueueRequest* request,
 
 // ---- what can be seen ----
 
+void DescribeBacklog(const QueueBacklog& backlog, v1::QueueBacklog* out) {
+  queue_messages::ToProto(backlog, out);
+  for (v1::QueueCause& cause : diagnosis::CausesOf(*out)) *out->add_causes() = std::move(cause);
+}
+
 void ServeListQueues(UnaryCall* call, const v1::ListQueuesRequest*,
                      v1::ListQueuesResponse* response) {
   if (!call->Passes(CheckLoaded(*call->broker().metadata()))) return;
@@ -122,7 +128,7 @@ void ServeListQueues(UnaryCall* call, const v1::ListQueuesRequest*,
         if (sum != sums.end()) backlog = *sum;
         backlog.stall_detail.clear();
         silent += std::max(0, static_cast<int32_t>(topic->partitions.size()) - backlog.partitions);
-        queue_messages::ToProto(backlog, entry.add_topics());
+        DescribeBacklog(backlog, entry.add_topics());
       }
       entry.set_silent_partitions(silent);
     }
@@ -135,8 +141,16 @@ void FillDescription(const QueueInfo& queue, const QueueSurvey& survey,
                      const ClusterMetadata& metadata, v1::DescribeQueueResponse* response) {
   std::set<TopicPartition> heard;
   for (const QueueBacklog& backlog : survey.backlogs) {
-    queue_messages::ToProto(backlog, response->add_partitions());
+    DescribeBacklog(backlog, response->add_partitions());
     heard.insert({backlog.topic, backlog.partition});
+  }
+  std::set<std::string> labels;
+  for (const QueueBacklog& sum : SumByTopic(survey.backlogs)) {
+    v1::QueueBacklog described;
+    DescribeBacklog(sum, &described);
+    for (const v1::QueueCause& cause : described.causes()) {
+      if (labels.insert(cause.label()).second) *response->add_causes() = cause;
+    }
   }
   for (const auto& topic : queue.LiveTopics(metadata)) {
     for (const PartitionInfo& partition : topic->partitions) {

@@ -63,6 +63,8 @@ QueueBacklog BacklogTracker::Backlog() const {
                        .dead_total = applied.dead_total,
                        .lost_total = applied.lost_total,
                        .lost_ago_ms = lost_us_ ? (now.us - *lost_us_) / 1000 : -1};
+  backlog.held_back = std::max<int64_t>(
+      0, core_.partition.state().records_end_offset() - std::max(core_.end_offset(), table.next()));
   backlog.has_workers =
       backlog.in_flight > 0 || (asked_us_ && now.us - *asked_us_ < kWorkersRememberedUs);
   if (backlog.waiting + backlog.in_flight > 0) {

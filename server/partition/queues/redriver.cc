@@ -11,6 +11,21 @@ constexpr int kRedriveStepsOfTurn = 2'000;
 constexpr int64_t kLongestRedriveUs = 2'000'000;
 constexpr size_t kRedriveReadBytes = 64 << 10;
 constexpr size_t kMostNamedRanges = 200;
+constexpr const char* kAwaitsDeadLetters =
+    "a record can be redriven or discarded only once its dead letter is written; the queue's "
+    "description says what holds that up";
+
+/// The chosen records that wait for their dead letters.
+int64_t CountDying(const DeliveryTable& table, const auto& chosen) {
+  if (table.records(RecordState::kArchiving) == 0) return 0;
+  int64_t dying = 0;
+  for (const auto& range : chosen) {
+    for (const auto& run : table.Within(range.offsets)) {
+      if (run.value.state == RecordState::kArchiving) dying += run.offsets.size();
+    }
+  }
+  return dying;
+}
 
 }  // namespace
 
@@ -166,6 +181,10 @@ void Redriver::Finish(const std::string& stop_cause) {
     next_ = dead.end;
   }
   outcome_.stop_cause = stop_cause;
+  if (const int64_t dying = CountDying(core_.table, chosen_.Within({0, INT64_MAX})); dying > 0) {
+    outcome_.still_dead += dying;
+    if (stop_cause.empty()) outcome_.stop_cause = kAwaitsDeadLetters;
+  }
   journal_.Amend();  // so that the answer waits for all that was reopened before
   auto on_applied = core_.lifetime().Guard([this] { is_last_applied_ = true; });
   journal_.Await([outcome = std::move(outcome_), hold = std::exchange(hold_, {}), on_applied,

@@ -4,10 +4,13 @@ jangada_test(console_tests
 
 jangada_python_test(console_api_test FILE api_test.py LABELS integration)
 jangada_python_test(console_decode_api_test FILE decode_api_test.py LABELS integration)
+jangada_python_test(console_described_state_test FILE described_state_test.py LABELS integration)
 jangada_python_test(console_sign_in_test FILE sign_in_test.py LABELS integration extended)
 if(NOT JANGADA_SANITIZED)  # sanitizers see nothing of the page
   foreach(test backup_browser browser closed_browser compaction_browser decoding_browser figures_browser mirror_browser
       retention_browser sign_in_browser)
     jangada_python_test(console_${test}_test FILE ${test}_test.py LABELS integration browser)
   endforeach()
+  jangada_python_test(console_actions_browser_test FILE actions_browser_test.py LABELS integration browser)
+  jangada_python_test(console_states_browser_test FILE states_browser_test.py LABELS integration browser)
 endif()

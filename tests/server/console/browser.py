@@ -23,6 +23,17 @@ FLAGS = ["--headless", "--window-size=1200,900", "--disable-gpu", "--disable-dev
          "--remote-debugging-pipe"]  # the browser ends when its driver does
 # An open dialog hides the rest of the page.
 SCOPE = "(//dialog[@open] | //body[not(dialog[@open])])"
+# Stands between the page and its node. `faults` maps a method to "hold" or "fail".
+INTERCEPT = """
+    if (window.faults) return;
+    const send = fetch, faults = window.faults = {}, held = window.held = [];
+    window.fetch = async (url, options) => {
+        const method = url.pathname.split("/").pop();
+        if (faults[method] === "fail") throw new TypeError("no connection");
+        const answer = await send(url, {...options, signal: undefined});
+        if (faults[method] === "hold") await new Promise((release) => held.push(release));
+        return answer;
+    };"""
 
 
 def program(name: str) -> str:
@@ -112,6 +123,37 @@ class Browser:
     def type(self, *keys: str) -> None:
         """Wherever the focus is."""
         webdriver.ActionChains(self.driver, duration=0).send_keys(*keys).perform()
+
+    def click_twice(self, name: str) -> None:
+        """A double click with the mouse on a button; the second click hits whatever is there by then."""
+        x, y = self.script("""arguments[0].scrollIntoView({block: "center"});
+            const box = arguments[0].getBoundingClientRect();
+            return [box.x + box.width / 2, box.y + box.height / 2]""", self.find(f'//button[. = "{name}"]'))
+        for count in (1, 2):
+            self.click_at(x, y, count)
+
+    def click_at(self, x: float, y: float, count: int = 1) -> None:
+        for kind in ("mousePressed", "mouseReleased"):
+            self.driver.execute_cdp_cmd("Input.dispatchMouseEvent",
+                                        {"type": kind, "x": x, "y": y, "button": "left", "clickCount": count})
+
+    def disturb(self, method: str, fault: str) -> None:
+        """Until `release`, calls of `method` "fail" as with a dead node, or their answers are on "hold"."""
+        self.script(INTERCEPT)
+        self.script("faults[arguments[0]] = arguments[1]", method, fault)
+
+    def await_held_answer(self) -> None:
+        self.until(lambda: self.script("return held.length"), "an answer to hold")
+
+    def release(self) -> None:
+        self.script("""for (const method in faults) delete faults[method];
+                       for (const release of held.splice(0)) release();""")
+
+    def visible(self, selector: str) -> list[str]:
+        """As `texts`, without the elements that are hidden."""
+        found = self.script("""return [...document.querySelectorAll(arguments[0])]
+            .filter((element) => element.checkVisibility()).map((element) => element.innerText)""", selector)
+        return [" ".join(text.split()) for text in found]
 
     def assert_fits_a_phone(self) -> None:
         """At 390 px nothing scrolls sideways: neither the page, nor a table, a record or a dialog in it."""

@@ -68,14 +68,15 @@ class ConsoleTest(unittest.TestCase):
         self.page.expect("#toast", answer)
 
     def calls_of_first_refresh(self, cluster: Cluster, section: str) -> list[list[Any]]:
-        """Goes to `section`; [method, request] of its calls until the first one recurs, but for status and sizes."""
+        """Goes to `section`; [method, request] of its calls until the first one recurs, but for those of all views."""
         self.page.driver.get(f"http://{cluster.address(1, 'http')}/#/nothing")  # a view that makes no calls
         self.page.expect_all("h1", ["No such page"])
         self.page.script("""
             const send = fetch, calls = window.calls = [];
             window.fetch = (url, options) => {
                 const method = url.pathname.split("/").pop();
-                if (!["GetStatus", "DescribeReplicas"].includes(method)) calls.push([method, JSON.parse(options.body)]);
+                if (!["GetStatus", "DescribeReplicas", "WhoAmI"].includes(method))
+                    calls.push([method, JSON.parse(options.body)]);
                 return send(url, options);
             };""")
         self.page.press(section)

@@ -30,5 +30,16 @@ TEST(TransactionReportTest, ThoseThatShouldHaveEndedComeFirstAndYoungOnesNotAtAl
   EXPECT_EQ(report.transactions(2).open_for_ms(), 129'000);
 }
 
+TEST(TransactionReportTest, ARestartOfTheCoordinatorKeepsTheAgeAndMakesNothingOverdue) {
+  std::vector<TransactionDescription> open = {Open("ongoing", 300, 60), Open("decided", 300, 60)};
+  open.back().state = TransactionState::kPrepareCommit;
+  for (TransactionDescription& one : open) one.uncounted_us = 299'000'000;
+  v1::NodeReport report;
+  AddLongTransactions(open, report);
+  ASSERT_EQ(report.transactions_size(), 1);
+  EXPECT_EQ(report.transactions(0).open_for_ms(), 300'000);
+  EXPECT_EQ(report.transactions(0).uncounted_ms(), 299'000);
+}
+
 }  // namespace
 }  // namespace jangada::server
