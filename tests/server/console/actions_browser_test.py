@@ -125,11 +125,14 @@ class ActionsTest(page_case.PageCase):
     def test_a_second_click_does_not_confirm_the_next_dialog_and_a_cancelled_one_has_no_next(self) -> None:
         page = self.page
         self.open("nodes")
-        ask = """return import("/form.js").then(({openDialog}) => openDialog({title: "First", action: "Go", async submit() {
-            await new Promise((resolve) => (window.answer = resolve));
-            openDialog({title: "Second", action: "Go", submit: async () => (window.done = "Done.")});
-            return "Asked.";
-        }}))"""
+        ask = """return import("/form.js").then(({openDialog}) => {
+            async function submit() {
+                await new Promise((resolve) => (window.answer = resolve));
+                openDialog({title: "Second", action: "Go", submit: async () => (window.done = "Done.")});
+                return "Asked.";
+            }
+            openDialog({title: "First", action: "Go", submit});
+        })"""
         page.script(ask)
         spot = page.script("const box = arguments[0].getBoundingClientRect(); return [box.x + 9, box.y + 9]",
                            page.find('//button[. = "Go"]'))

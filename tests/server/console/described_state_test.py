@@ -17,7 +17,8 @@ class DescribedStateTest(queue_case.QueueCase):
 
     def test_a_queue_has_the_causes_of_status_also_where_no_single_partition_has_them(self) -> None:
         self.dead_queue("fatal", 6, 6)
-        wait_until(lambda: "queue_jobs_dying" in [one.kind for one in self.admin.call("ClusterStatus/GetStatus").causes],
+        wait_until(lambda: any(one.kind == "queue_jobs_dying"
+                               for one in self.admin.call("ClusterStatus/GetStatus").causes),
                    60, "the cause in the status")
         described = self.admin.call("Queue/DescribeQueue", queue="fatal")
         [listed] = [one for one in self.admin.call("Queue/ListQueues").queues if one.queue == "fatal"]

@@ -101,8 +101,7 @@ class StatesTest(page_case.PageCase):
         self.page.assert_fits_a_phone()
         self.assertGreaterEqual(min(gaps), 12)
 
-    def test_with_a_slow_or_dead_node_a_heading_loses_its_colour(self) -> None:
-        """Runs last, by its name."""
+    def test_with_a_slow_node_a_heading_loses_its_colour(self) -> None:
         page = self.page
         self.topic("green", 0)
         self.open("topics/green/partitions")
@@ -112,6 +111,13 @@ class StatesTest(page_case.PageCase):
         self.assertEqual(page.script(BADGE_COLOUR), page.script(MUTED_COLOUR))
         page.release()
         page.until(lambda: page.script(BADGE_COLOUR) != page.script(MUTED_COLOUR), "its colour")
+
+    def test_without_its_node_a_heading_loses_its_colour(self) -> None:
+        """Runs last, by its name."""
+        page = self.page
+        self.topic("orphan", 0)
+        self.open("topics/orphan/partitions")
+        page.expect("h1 + * .good", "healthy")
         self.cluster.kill(1)
         page.expect("#failure", "does not answer")
         self.assertEqual(page.script(BADGE_COLOUR), page.script(MUTED_COLOUR))
