@@ -1,9 +1,8 @@
 // Feature levels: what a cluster uses of what its programs know. A level is a set of things that
-// older programs do not know: kinds and fields of records in replicated logs, a version of the peer
-// protocol, a format of the store. The cluster has one level (ClusterMetadata::feature_level); it
-// rises when every node knows the next one and an operator, or a day without trouble, says so.
-// Until then nothing of the next level is written or sent, and every node can go back to the older
-// program.
+// older programs do not know: kinds and fields of records in replicated logs, and a version of the
+// peer protocol. The cluster has one level (ClusterMetadata::feature_level); it rises when every
+// node knows the next one and an operator, or a day without trouble, says so. Until then nothing of
+// the next level is written or sent, and every node can go back to the older program.
 //
 // The floor is the level of the last release. A node refuses peers that do not know it, and records
 // it in its data directory before it serves, so whatever is at or below the floor needs no gate.
