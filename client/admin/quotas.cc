@@ -1,9 +1,23 @@
 #include "client/admin/quotas.h"
 
 #include "client/routing/ask.h"
+#include "jangada/v1/preview.pb.h"
 #include "jangada/v1/quota.pb.h"
 
 namespace jangada::client {
+namespace {
+
+v1::AlterQuotasRequest AlterRequestOf(const QuotaView& change) {
+  v1::AlterQuotasRequest request;
+  v1::Quota& to = *request.add_changes();
+  if (change.user) to.set_user(*change.user);
+  if (change.client_id) to.set_client_id(*change.client_id);
+  if (change.produce) to.set_produce_bytes_per_second(*change.produce);
+  if (change.fetch) to.set_fetch_bytes_per_second(*change.fetch);
+  return request;
+}
+
+}  // namespace
 
 Result<std::vector<QuotaView>> QuotaCalls::List() const {
   TRY_ASSIGN(const auto response, Ask<v1::ListQuotasResponse>(client.core(), CallKind::kList,
@@ -20,14 +34,15 @@ Result<std::vector<QuotaView>> QuotaCalls::List() const {
 }
 
 Status QuotaCalls::Alter(const QuotaView& change) const {
-  v1::AlterQuotasRequest request;
-  v1::Quota& to = *request.add_changes();
-  if (change.user) to.set_user(*change.user);
-  if (change.client_id) to.set_client_id(*change.client_id);
-  if (change.produce) to.set_produce_bytes_per_second(*change.produce);
-  if (change.fetch) to.set_fetch_bytes_per_second(*change.fetch);
-  return Ask<v1::AlterQuotasResponse>(client.core(), CallKind::kChangeOnce, timeout_ms, request)
+  return Ask<v1::AlterQuotasResponse>(client.core(), CallKind::kChangeOnce, timeout_ms,
+                                      AlterRequestOf(change))
       .status();
+}
+
+Status QuotaCalls::Preview(const QuotaView& change) const {
+  v1::PreviewAlterQuotasRequest request;
+  *request.mutable_change() = AlterRequestOf(change);
+  return Ask<v1::PreviewResponse>(client.core(), CallKind::kQuick, timeout_ms, request).status();
 }
 
 }  // namespace jangada::client

@@ -24,6 +24,9 @@ struct QuotaCalls {
   Result<std::vector<QuotaView>> List() const;
   /// A rate that is absent stays as it is; 0 removes it.
   Status Alter(const QuotaView& change) const;
+  /// Changes nothing, and fails as Alter would for what it is given. kUnsupportedVersion from an
+  /// older node.
+  Status Preview(const QuotaView& change) const;
 
   Client& client;
   int64_t timeout_ms = 0;  // of each call

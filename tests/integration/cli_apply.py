@@ -39,7 +39,8 @@ MISTAKES = [
     ("queues:\n  q:\n", 5, "topics or settings"),
     ("acls:\n  - {topic: a, operation: read}\n", 5, "either allow or deny"),
     ("acls:\n  - {allow: a, topic: a}\n", 5, "topic needs an operation"),
-    ("acls:\n  - {allow: a, topic: hr.*, operation: read}\n", 5, "not a pattern"),
+    ("acls:\n" + "".join(f"  - {{allow: a, topic: {name}, operation: read}}\n" for name in ("a", "b", "hr.*", "c")), 7,
+     "not a pattern"),
     ("acls:\n  - {allow: a, topic: a, operation: read, host: []}\n", 5, "host is empty"),
     ("acls:\n  - {allow: a, topic: a, operation: read, prefixed: maybe}\n", 5, "true or false"),
     ("acls:\n  - allow: a, b\n", 5, "write several names as [a, b]"),
@@ -142,6 +143,7 @@ made 3 changes
         for rest, code, sentence in [(f"  {topic}: {{partitions: 1}}", 5, "cannot be reduced"),
                                      (f"  {topic}: {{replicas: 2}}", 2, "need as many nodes"),
                                      (f"  {topic}: {{settings: {{min.insync.replicas: 3}}}}", 2, "set at most 1"),
+                                     (f"  {topic}: {{settings: {{max.message.bytes: 1GiB}}}}", 2, "no batch above"),
                                      ("  other: {replicas: 2}", 2, "need as many nodes"),
                                      ("queues: {taken: {topics: never}}", 5, "a consumer group has the name")]:
             with self.subTest(rest):
@@ -149,8 +151,14 @@ made 3 changes
                 self.assertTrue(error["message"].startswith("line 4 of "), error)
         self.assertEqual(self.exported(), before)
 
+    def test_a_quota_that_can_match_nobody_changes_nothing(self):
+        file = self.file("quotas:\n  - {for-user: early, fetch: 1MB}\n  - {for-user: 'User:ana', fetch: 1MB}\n")
+        self.refused(2, "line 3 of ", "apply", file)
+        self.assertNotIn("early", self.exported())
+
     def test_deleting_records_or_moving_keys_needs_yes_before_anything_changes(self):
         topic = self.topic(records=10)
+        self.table("produce", topic, "--key", "k", "--value", "v")
         before = self.exported()
         for change in ("settings: {retention.bytes: 1}", "settings: {cleanup.policy: compact}", "partitions: 2"):
             file = self.file(BEGINNING + f"  {topic}: {{{change}}}")

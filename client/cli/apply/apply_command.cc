@@ -37,17 +37,11 @@ struct ApplyOptions {
 
 // ---- the questions ----
 
-/// More partitions move keys to other partitions.
-Status ConfirmMorePartitions(const Context& context, const TopicView& topic, int32_t partitions) {
-  return ConfirmLoss(context, "give " + topic.name + " " + Counted(partitions, "partition") +
-                                  ", which sends its keys to other partitions than before?");
-}
-
 Status ConfirmChange(const Context& context, const TopicChange& change) {
   const WantedTopic& missing = change.missing;
   TRY(ConfirmTopicChanges(context, missing.name, {.set = missing.settings}));
   if (missing.partitions == 0) return {};
-  return ConfirmMorePartitions(context, change.present, missing.partitions);
+  return ConfirmGrowth(context, missing.name, missing.partitions);
 }
 
 // ---- the steps ----
@@ -82,9 +76,7 @@ Result<std::vector<Step>> ReplicaSteps(const Context& context, const Plan& plan,
 
 /// In one call, so that no `allow` holds without its `deny`.
 Status CreateAcls(const Context& context, const std::vector<WantedAcl>& wanted) {
-  std::vector<AclView> acls;
-  for (const WantedAcl& one : wanted) acls.push_back(one.acl);
-  TRY((SecurityCalls{context.client, context.timeout_ms}.CreateAcls(acls)));
+  TRY((SecurityCalls{context.client, context.timeout_ms}.CreateAcls(ViewsOf(wanted))));
   return {};
 }
 
@@ -164,6 +156,7 @@ Status RunSteps(const Context& context, const std::vector<Step>& steps) {
 
 Status Execute(const Context& context, const Plan& plan, const MoveLimits& limits) {
   TRY(Confirm(context, "make " + Counted(std::ssize(plan.differences), "change") + "?"));
+  if (!plan.acls.empty()) TRY(ConfirmNewAcls(context, ViewsOf(plan.acls)));
   for (const TopicChange& change : plan.changed_topics) {
     const Status confirmed = ConfirmChange(context, change);
     if (!confirmed.ok()) return AtLine(change.missing.line, confirmed.error());

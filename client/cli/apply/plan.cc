@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/invalid.h"
+#include "client/admin/preview.h"
 #include "client/cli/apply/cluster_state.h"
 #include "client/cli/apply/yaml_fields.h"
 #include "client/cli/commands/queue_command.h"
@@ -244,6 +245,43 @@ Status PlanQuotas(const Context& context, const Manifest& manifest, Plan& plan) 
   return {};
 }
 
+// ---- the nodes' rules ----
+
+/// Other failures, such as that of an older node or of a user who may only look, say nothing of the
+/// file.
+template <class T>
+Status RefusalIn(const Result<T>& preview) {
+  if (preview.ok() || preview.error().code != ErrorCode::kInvalidArgument) return {};
+  return preview.error();
+}
+
+/// Halves a list that is refused, to find the line.
+Status CheckAclsAtNode(const PreviewCalls& preview, std::span<const WantedAcl> acls) {
+  if (acls.empty()) return {};
+  const Status all = RefusalIn(preview.CreateAcls(ViewsOf(acls)));
+  if (all.ok()) return {};
+  while (acls.size() > 1) {
+    const auto first = acls.first(acls.size() / 2);
+    acls = RefusalIn(preview.CreateAcls(ViewsOf(first))).ok() ? acls.subspan(first.size()) : first;
+  }
+  return AtLine(acls.front().line, all.error());
+}
+
+Status CheckAtNode(const Context& context, const Plan& plan) {
+  const PreviewCalls preview{context.client, context.timeout_ms};
+  for (const auto& [topic, present] : plan.changed_topics) {
+    if (topic.settings.empty()) continue;
+    const Status valid = RefusalIn(preview.AlterTopicConfigs(topic.name, {.set = topic.settings}));
+    if (!valid.ok()) return AtLine(topic.line, valid.error());
+  }
+  const QuotaCalls quotas{context.client, context.timeout_ms};
+  for (const WantedQuota& wanted : plan.quotas) {
+    const Status valid = RefusalIn(quotas.Preview(wanted.quota));
+    if (!valid.ok()) return AtLine(wanted.line, valid.error());
+  }
+  return CheckAclsAtNode(preview, plan.acls);
+}
+
 }  // namespace
 
 Result<Plan> MakePlan(const Context& context, const Manifest& manifest) {
@@ -251,7 +289,15 @@ Result<Plan> MakePlan(const Context& context, const Manifest& manifest) {
   TRY(PlanTopicsAndQueues(context, manifest, plan));
   TRY(PlanAcls(context, manifest, plan));
   TRY(PlanQuotas(context, manifest, plan));
+  TRY(CheckAtNode(context, plan));
   return plan;
+}
+
+std::vector<AclView> ViewsOf(std::span<const WantedAcl> acls) {
+  std::vector<AclView> views;
+  views.reserve(acls.size());
+  for (const WantedAcl& one : acls) views.push_back(one.acl);
+  return views;
 }
 
 NewTopic CreationOf(const WantedTopic& topic) {

@@ -3,6 +3,7 @@
 // interrupted one plans the rest.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,8 @@ struct Plan {
 
 /// An error that concerns one entry of the manifest begins with "line N: ".
 Result<Plan> MakePlan(const Context& context, const Manifest& manifest);
+
+std::vector<AclView> ViewsOf(std::span<const WantedAcl> acls);
 
 /// The request that creates the topic.
 NewTopic CreationOf(const WantedTopic& topic);

@@ -4,6 +4,7 @@
 
 #include "base/printable.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/erasing_changes.h"
 #include "client/cli/commands/node_warnings.h"
 #include "client/cli/context.h"
 #include "client/cli/input/acl_arguments.h"
@@ -46,19 +47,9 @@ Status Print(const Context& context, const AclListView& view) {
   return context.output.Print(TableOf(context, view.acls) + (view.enforced ? "" : note));
 }
 
-/// Also for a script, because an older node would store an ACL that can match nothing in silence.
-Status PreviewNewAcls(const Context& context, const std::vector<AclView>& acls) {
-  const auto warnings = PreviewCalls{context.client, context.timeout_ms}.CreateAcls(acls);
-  if (warnings.ok()) return warnings->empty() ? Status() : Confirm(context, *warnings + " Go on?");
-  if (warnings.error().code != ErrorCode::kUnsupportedVersion) return warnings.error();
-  std::cerr << "jangada: warning: the node runs an older program, which does not check whether an "
-               "ACL can match; after its upgrade `jangada acl list` does\n";
-  return {};
-}
-
 Status CreateAcls(const Context& context, const AclArguments& given) {
   TRY_ASSIGN(const std::vector<AclView> acls, AclsOf(given));
-  TRY(PreviewNewAcls(context, acls));
+  TRY(ConfirmNewAcls(context, acls));
   TRY_ASSIGN(const AclListView created, AclCallsOf(context).CreateAcls(acls));
   return Print(context, created);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iostream>
 #include <optional>
 #include <vector>
 
@@ -165,6 +166,16 @@ Status ConfirmGrowth(const Context& context, const std::string& topic, int32_t p
   return Error{ErrorCode::kFailedPrecondition,
                "nothing was done, because there is no terminal to ask \"" + warnings +
                    " Go on?\"; give --yes to confirm"};
+}
+
+/// Also for a script, because an older node would store an ACL that can match nothing in silence.
+Status ConfirmNewAcls(const Context& context, const std::vector<AclView>& acls) {
+  const auto warnings = PreviewCalls{context.client, context.timeout_ms}.CreateAcls(acls);
+  if (warnings.ok()) return warnings->empty() ? Status() : Confirm(context, *warnings + " Go on?");
+  if (warnings.error().code != ErrorCode::kUnsupportedVersion) return warnings.error();
+  std::cerr << "jangada: warning: the node runs an older version, which does not check whether an "
+               "ACL can match; after its upgrade `jangada acl list` does\n";
+  return {};
 }
 
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes) {

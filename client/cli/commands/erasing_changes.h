@@ -4,7 +4,9 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include "client/admin/security.h"
 #include "client/cli/context.h"
 
 namespace jangada::client {
@@ -24,6 +26,9 @@ Result<ConfigChanges> ResolveRetentionReset(const Context& context, const std::s
 
 /// Before a topic whose records have keys gets more partitions. Errors as of ConfirmTopicChanges.
 Status ConfirmGrowth(const Context& context, const std::string& topic, int32_t partitions);
+
+/// On a terminal, before the caller loses a right of its own. Errors: also the node's refusal.
+Status ConfirmNewAcls(const Context& context, const std::vector<AclView>& acls);
 
 /// Options that erase topics in the trash, or the offsets of groups. The same error.
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes);

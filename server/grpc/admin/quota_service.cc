@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/invalid.h"
+#include "jangada/v1/preview.pb.h"
 #include "jangada/v1/quota.grpc.pb.h"
 #include "server/grpc/admin/unmatched_rules.h"
 #include "server/grpc/services.h"
@@ -51,10 +52,21 @@ void ServeListQuotas(UnaryCall* call, const v1::ListQuotasRequest*,
   call->Answer();
 }
 
+std::vector<quotas::Change> QuotaChangesOf(const v1::AlterQuotasRequest& request) {
+  std::vector<quotas::Change> changes;
+  changes.reserve(request.changes().size());
+  for (const v1::Quota& quota : request.changes()) changes.push_back(QuotaChangeOf(quota));
+  return changes;
+}
+
+void ServePreviewAlterQuotas(UnaryCall* call, const v1::PreviewAlterQuotasRequest* request,
+                             v1::PreviewResponse*) {
+  call->AnswerWith(CheckQuotasCanMatch(call->options(), QuotaChangesOf(request->change())));
+}
+
 void ServeAlterQuotas(UnaryCall* call, const v1::AlterQuotasRequest* request,
                       v1::AlterQuotasResponse*) {
-  std::vector<quotas::Change> changes;
-  for (const v1::Quota& quota : request->changes()) changes.push_back(QuotaChangeOf(quota));
+  std::vector<quotas::Change> changes = QuotaChangesOf(*request);
   if (!call->Passes(CheckQuotasCanMatch(call->options(), changes))) return;
   call->options().quota_admin->Alter(call->admission().caller(), std::move(changes),
                                      AnswerTo(call));
@@ -66,6 +78,7 @@ void AddQuotaService(Router& router) {
   router.AddService<v1::Quotas>();
   router.AddUnary(ServeListQuotas);
   router.AddUnary(ServeAlterQuotas);
+  router.AddUnary(ServePreviewAlterQuotas);
 }
 
 }  // namespace jangada::server::grpc_api

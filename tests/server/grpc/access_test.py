@@ -119,6 +119,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Preview/DeleteUser": ("alter", {}),
     "Preview/CreateAcls": ("alter", {}),
     "Preview/DeleteAcls": ("alter", {}),
+    "Preview/AlterQuotas": ("alter_configs", {}),
 }
 
 
