@@ -14,9 +14,9 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-constexpr size_t kMaxKeySamples = 32;  // two of a partition
-/// The sample of a partition's newest records begins so many offsets before their end.
-constexpr int64_t kNewestOffsets = 100;
+constexpr size_t kMaxKeySamples = 48;  // three of a partition
+/// The sample of a partition's recent records begins so many offsets before their end.
+constexpr int64_t kRecentOffsets = 100;
 
 enum class Keys : uint8_t { kNone, kFound, kUnknown };
 
@@ -47,9 +47,12 @@ class KeySearch : public std::enable_shared_from_this<KeySearch> {
       const PartitionEnds& ends = (*all)[i];
       if (OffsetCount(ends) == 0) continue;
       const int64_t oldest = ends.earliest.offset;
-      const int64_t newest = std::max(oldest, ends.latest.records_end_offset - kNewestOffsets);
-      samples_.push_back({static_cast<int32_t>(i), newest});
-      if (oldest < newest) samples_.push_back({static_cast<int32_t>(i), oldest});
+      // The last record is a sample of its own, since a read may end with a large batch before it.
+      for (const int64_t back : {int64_t{1}, kRecentOffsets}) {
+        const int64_t offset = ends.latest.records_end_offset - back;
+        if (offset > oldest) samples_.push_back({static_cast<int32_t>(i), offset});
+      }
+      samples_.push_back({static_cast<int32_t>(i), oldest});
     }
     if (topic_->compacts && !samples_.empty()) return Finish(Keys::kFound);
     Read(0);
