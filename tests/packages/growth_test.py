@@ -151,6 +151,22 @@ class GrowthTest(MachinesCase):
         first.systemctl("enable")
         await_log(first, WAITS)
 
+    def test_after_the_loss_of_all_disks_a_machine_that_had_joined_founds_the_cluster(self):
+        first, second = self.install(2)
+        self.grow(first, second)
+        for machine in (first, second):
+            lose_disk(machine)
+        second.node("listen", HOST, "--new-cluster")
+        second.address = f"{HOST}:{second.port}"
+        first.node("join", second.address, "--allow-anonymous", "--id", "1")
+        second.jangada("wait", "--ready")
+        self.assertEqual((first.members(), factors(first)), ([1, 2], {}))
+
+        for machine in (first, second):
+            lose_disk(machine)
+        second.systemctl("enable")
+        await_log(second, WAITS)
+
     def test_a_node_that_has_never_run_founds_its_first_cluster_and_no_other(self):
         [first] = self.machines(1, started=0)
         first.node("listen", HOST, "--no-restart")

@@ -1,5 +1,6 @@
 // jangada node listen: moves this machine's node to an address where other machines reach it.
 // The configuration outlives the disk, so it also records there that the node has a cluster.
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,12 +10,15 @@
 #include "client/cli/machine/local_node.h"
 #include "client/cli/machine/system.h"
 #include "client/cli/output/json.h"
+#include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
+#include "client/rpc/port_probe.h"
 
 namespace jangada::client {
 namespace {
 
 constexpr int64_t kListenPollUs = 100'000;
+constexpr int64_t kSeedProbeMs = 3'000;
 
 struct ListenOptions {
   std::string host;
@@ -33,6 +37,21 @@ std::string SeedNodesAt(const ConfigFile& config, const std::string& host) {
     list.replace(at, own.size(), "," + id + address + ",");
   }
   return list.substr(1, list.size() - 2);
+}
+
+/// A node that has joined must not found a cluster beside the one that its seed nodes run.
+Status CheckSeedNodesAreDown(const Context& context, const ConfigFile& config) {
+  for (const std::string& seed : PartsOf(config.Get("cluster.seed_nodes"))) {
+    const std::string address = seed.substr(seed.find('@') + 1);
+    if (address == config.Get("peer.advertised") ||
+        !TakesConnections(address, std::min(context.timeout_ms, kSeedProbeMs))) {
+      continue;
+    }
+    return Error{ErrorCode::kFailedPrecondition,
+                 "this node has joined a cluster, and founds none while the node at " + address +
+                     " runs; stop that node first, or run `jangada node join` here to join it"};
+  }
+  return {};
 }
 
 /// Until the cluster has recorded the new address, which is what joining nodes are told.
@@ -58,14 +77,12 @@ Status AwaitNewAddress(const Context& context, const LocalNode& node, const Conf
 Status Listen(const Context& context, const ListenOptions& options) {
   const auto& [host, new_cluster, node] = options;
   TRY_ASSIGN(const ConfigFile before, ConfigFile::Read(node.config));
-  if (new_cluster && before.Get("cluster.join") == "true") {
-    return Error{ErrorCode::kFailedPrecondition,
-                 "this node has joined its cluster, and founds none; give --new-cluster on the "
-                 "first machine, then run `jangada node add " +
-                     before.Get("node.id") + "` there"};
-  }
   TRY_ASSIGN(ConfigFile::Options changes, ListenersAt(before, host));
   changes["cluster.seed_nodes"] = SeedNodesAt(before, host);
+  if (new_cluster && before.Get("cluster.join") == "true") {
+    TRY(CheckSeedNodesAreDown(context, before));
+    changes["cluster.join"] = changes["cluster.seed_nodes"] = "";
+  }
   // Several seed nodes found a cluster only if all of them are empty, so they need no such guard.
   if (changes["cluster.seed_nodes"].empty()) changes["cluster.founded"] = "true";
   TRY_ASSIGN(const ConfigFile config, node.Reconfigure(before, changes));
