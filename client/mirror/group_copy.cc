@@ -103,6 +103,22 @@ Omission RewoundOffset(const std::string& group, const TopicPartition& where,
           /*is_fault=*/false};
 }
 
+/// Without the setting, the jobs that die after the switch would leave no dead letter.
+Status CheckKeepsDeadLetterTopic(const SourceGroup& queue,
+                                 const Result<std::map<std::string, Error>>& refused) {
+  const auto topic = queue.settings.find(server::kDeadLetterTopicKey);
+  if (queue.positions.empty() || topic == queue.settings.end() || !topic->second) return {};
+  if (refused.ok() && !refused->contains(topic->first)) return {};
+  const Error& why = refused.ok() ? refused->at(topic->first) : refused.error();
+  if (IsPassing(why.code)) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               "nothing was promoted: queue '" + queue.name +
+                   "' would lose its dead-letter topic '" + *topic->second + "' (" + why.message +
+                   "). Mirror that topic too or create it here, and let this user alter the queue "
+                   "and write to the topic; or reset " +
+                   topic->first + " at the source"};
+}
+
 }  // namespace
 
 SourceGroups ReadGroupsOfBoth(Source& source, const Target& target, const SourceCluster& cluster,
@@ -166,6 +182,7 @@ Status GroupCopy::CopySettings(const Target& target, SourceGroup queue, Round ro
     if (queue.settings.empty()) return {};
   }
   const auto refused = target.SetQueueSettings(queue);
+  if (round == Round::kLast) TRY(CheckKeepsDeadLetterTopic(queue, refused));
   if (!refused.ok()) {
     omit("settings", refused.error());
     if (round != Round::kLast || !IsPassing(refused.error().code)) return {};

@@ -43,15 +43,19 @@ class QueuesTest(MirrorCase):
         self.assertEqual(mirror.promote()["notes"], [])
         self.assertEqual(self.settings(self.target), self.settings(self.source))
 
-    def test_a_refused_setting_is_named_and_the_others_are_copied(self):
+    def test_a_missing_dead_letter_topic_holds_the_switch_and_the_other_settings_are_copied(self):
         self.there.create_topic("not-mirrored")
         self.there.create_queue(self.name, self.name, configs={LIMIT: 50})
         self.source.run("queue", "alter", self.name, "--dead-letters", "not-mirrored")
         with self.mirror() as mirror:
             mirror.await_ends(self.ends())
-            (note,) = mirror.promote()["notes"]
-        self.assertRegex(note, "does not get the source's errors.deadletterqueue.topic.name: .*does not exist")
-        self.assertEqual(self.here.describe_queue(self.name).configs[LIMIT], "50")
+            said = self.refusal(mirror.command("promote", "--quiet", "0s", "--yes"))
+            self.assertRegex(said, "would lose its dead-letter topic 'not-mirrored' .*does not exist")
+            self.assertRaisesRegex(jangada.JangadaError, "is a mirror", self.fill, 1, client=self.here)
+            self.assertEqual(self.here.describe_queue(self.name).configs[LIMIT], "50")
+            self.here.create_topic("not-mirrored")
+            self.assertEqual(mirror.promote()["notes"], [])
+        self.assertEqual(self.settings(self.target), self.settings(self.source))
 
     def test_finished_jobs_behind_a_delayed_one_are_repeated_only_if_that_is_accepted(self):
         self.there.produce(self.name, "tomorrow", headers=jangada.deliver_at(timedelta(days=1)))
