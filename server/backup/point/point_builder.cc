@@ -433,9 +433,21 @@ void PointBuilder::FindLostTails() {
 void PointBuilder::FindCompleteDates() {
   std::vector<int64_t> dates_ms;
   int64_t earliest_ms = image_complete_ms_ > 0 ? image_complete_ms_ : kNever;
+  // Repeated work cannot write to a topic in the trash, so that sets the date only if no other
+  // does. The sweep counts it, because it may be undeleted.
+  const auto is_in_trash = [this](GroupId id) {
+    return point_.image.FindTopicOfGroup(id)->deleted_at_ms.has_value();
+  };
+  const bool ignores_trash =
+      !point_.query.takes_earliest_positions && std::ranges::any_of(groups_, [&](const auto& one) {
+        const Group& group = one.second;
+        return group.is_partition && group.is_uploaded && group.complete_ms > 0 &&
+               !is_in_trash(one.first);
+      });
   for (const auto& [id, group] : groups_) {
     if (!group.is_partition || !group.is_uploaded) continue;
     if (group.complete_ms > 0) dates_ms.push_back(group.complete_ms);
+    if (ignores_trash && is_in_trash(id)) continue;
     // A partition that has never been complete lacks nothing from before it was created.
     const int64_t date_ms = group.complete_ms > 0 ? group.complete_ms : group.absent_ms;
     if (date_ms == 0) {

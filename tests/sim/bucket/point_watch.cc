@@ -34,13 +34,15 @@ bucket::DatedKey NameOf(const std::string& key) {
   return *name;
 }
 
-/// The date up to which the partition is complete that ends first; 0: none is complete.
+/// The date up to which the partition is complete that ends first; 0: none is complete. Nobody can
+/// write to a topic in the trash, so no work is repeated for it.
 int64_t EarliestEndMs(const PointWatch::Point& point) {
-  int64_t earliest_ms = point.complete_ms;
+  int64_t earliest_ms = INT64_MAX;
   for (const auto& [group, partition] : point.partitions) {
+    if (point.image.FindTopicOfGroup(group)->deleted_at_ms) continue;
     if (partition.complete_ms > 0) earliest_ms = std::min(earliest_ms, partition.complete_ms);
   }
-  return earliest_ms;
+  return earliest_ms == INT64_MAX ? point.complete_ms : earliest_ms;
 }
 
 /// A run seldom shows the lack of one: that takes a wrong clock and an input that is behind.
