@@ -49,8 +49,10 @@ class ConsentTest(ClusterCase):
         self.do("queue", "create", "reminding", "reminders")
         due_ms = round((time.time() + 3 * 86_400) * 1000)
         self.do("produce", "reminders", "--value", "later", "--header", f"jangada-deliver-at={due_ms}")
+        # The job counts as waiting until a worker has asked for it.
+        self.refused(5, "1 waiting or delayed job", "topic", "alter", "reminders", "--set", "retention.ms=1d")
         self.assertEqual(self.do("consume", "reminders", "--queue", "reminding"), "")
-        self.refused(5, "1 delayed job", "topic", "alter", "reminders", "--set", "retention.ms=1d")
+        self.refused(5, "1 waiting or delayed job", "topic", "alter", "reminders", "--set", "retention.ms=1d")
         self.do("topic", "alter", "reminders", "--set", "retention.ms=30d")
 
     def test_a_topic_goes_into_the_trash_but_not_out_of_it(self) -> None:
