@@ -41,6 +41,8 @@ struct Context {  // all outlive the parts
   std::function<bool()> leads_controller = {};
   /// Makes a call at all nodes, also at this one.
   std::function<void(const PeerCall&, Callback<std::vector<NodeAnswer>>)> call_nodes = {};
+  /// The metadata as all of this node's log of the controller has it, committed or not.
+  std::function<void(Callback<Result<ClusterMetadataPtr>>)> foresee_metadata = {};
 
   storage::ObjectStore& store() const { return bucket.store(); }
   int64_t NowMs() const { return date.NowMs(executor); }

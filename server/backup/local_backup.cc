@@ -71,7 +71,8 @@ LocalBackup::LocalBackup(NodeParts node)
   parts_ = std::make_unique<Parts>(
       backup::Context{*node_.bucket, executor_, node_.replicas, node_.broker, node_.transport,
                       node_.metadata, node_.date, node_.workers, node_.is_current,
-                      node_.leads_controller, std::bind_front(&LocalBackup::CallNodes, this)},
+                      node_.leads_controller, std::bind_front(&LocalBackup::CallNodes, this),
+                      node_.foresee_metadata},
       std::bind_front(&LocalBackup::AskNodes, this));
 }
 

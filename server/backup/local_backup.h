@@ -38,6 +38,7 @@ class LocalBackup final : public BackupAdmin {
     Workers* workers;
     std::function<bool()> is_current;  // see backup::Context
     std::function<bool()> leads_controller;
+    std::function<void(Callback<Result<ClusterMetadataPtr>>)> foresee_metadata;
     bool is_disabled = false;  // the node has no bucket on purpose
   };
 

@@ -122,6 +122,11 @@ void NodeServices::AssembleBackup(Workers* workers) {
       .workers = workers,
       .is_current = [this] { return !closed_ && controller_services_->controller().is_current(); },
       .leads_controller = [this] { return controller_services_->replica().IsReadyLeader(); },
+      .foresee_metadata =
+          [this](Callback<Result<ClusterMetadataPtr>> done) {
+            if (closed_ || !controller_services_) return done(metadata_.Get());
+            controller_services_->ForeseeMetadata(std::move(done));
+          },
       .is_disabled = config_.object_storage.is_disabled()});
   dispatcher_.SetBackup(backup_.get());
 }

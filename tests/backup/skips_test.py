@@ -49,13 +49,16 @@ class RestoreTest(BucketCase):
 
 class RecoverTest(BucketCase):
     def lose_the_nodes_that_are_ahead(self):
-        """Only node 3 is left, which has missed two records and a topic."""
+        """Only node 3 is left, which has missed two records, a topic, and the deletion of a user."""
         cluster = self.start(nodes=3)
         cluster.create("payments")
+        (password := cluster.folder / "password").write_text("a secret of alice")
+        cluster.do("user", "create", "alice", "--new-password-file", password)
         produce(cluster, "payments", ["early"])
         cluster.do("wait", "--caught-up")
         await_upload(cluster.json)
         cluster.stop(3)
+        cluster.do("user", "delete", "alice")
         produce(cluster, "payments", ["late", "later"])
         cluster.do("topic", "create", "refunds", "--assignment", "1,2")
         produce(cluster, "refunds", ["refund"])
@@ -87,6 +90,8 @@ class RecoverTest(BucketCase):
         self.assertEqual(consume(cluster, "payments"), ["early"])
         cluster.do("produce", "payments", "--json", stdin=saved)
         self.assertEqual(consume(cluster, "payments"), ["early", "late", "later"])
+        self.assertIn("The recovered cluster will not have refunds/0", text)
+        self.assertIn("the user 'alice' was deleted", text)
 
     def test_a_bucket_that_refuses_or_hangs_blocks_no_recovery(self):
         cluster = self.lose_the_nodes_that_are_ahead()
@@ -94,6 +99,7 @@ class RecoverTest(BucketCase):
             self.bucket.set_faults(shares={fault: 1})
             text, plan = self.make_plan(cluster, seconds)
             self.assertIn("the backup could not be read", text)
+            self.assertIn("deleted users", text)
             self.assertEqual(plan["backup"]["only_in_backup"], [])
         self.bucket.set_faults(shares={})
         wait_until(lambda: "only with --accept-data-loss" in " ".join(cluster.attempt("recover").stdout.split()),

@@ -192,7 +192,8 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
          options.save + "\n";
 }
 
-std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, bool color) {
+std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options,
+                  const std::string& revived_access, bool color) {
   const std::string untouched = Grouped(plan.untouched_partitions());
   const std::string losses = plan.losses().empty() ? "" : LossTable(plan, color);
   if (plan.groups().empty() && !losses.empty()) return losses + Advice(plan, options);
@@ -208,7 +209,7 @@ std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, b
          NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); }) +
          "\nneed nothing         " + untouched + " partitions\n\n" + GroupTable(plan, color) +
          (losses.empty() ? "" : "\n" + losses) + BackupComparisonText(plan, color) +
-         Advice(plan, options);
+         revived_access + Advice(plan, options);
 }
 
 struct SurveyedPlan {
@@ -255,13 +256,17 @@ Status PlanRecovery(const Context& context, const RecoverOptions& options) {
   RecoveryCalls calls(context.client);
   TRY_ASSIGN(SurveyedPlan settled, SettledPlan(context, calls, options));
   v1::RecoveryPlan& plan = settled.plan;
-  const auto comparison = WhileShowing(context, "reading the backup", [&] {
+  const auto findings = WhileShowing(context, "reading the backup", [&] {
     return CompareWithBackup(calls, plan, settled.surveys, BackupCallsOf(context).working_ms);
   });
-  if (comparison) *plan.mutable_backup() = *comparison;
+  if (findings) *plan.mutable_backup() = findings->comparison;
   if (!options.save.empty()) TRY(WritePlan(plan, options.save));
-  return context.output.Print(context.output.json ? PlanText(plan)
-                                                  : Shown(plan, options, context.output.color));
+  const std::string revived_access =
+      RevivedAccessText(plan, findings.value_or(BackupFindings()).revoked_access);
+  if (context.output.json) std::cerr << revived_access;
+  return context.output.Print(context.output.json
+                                  ? PlanText(plan)
+                                  : Shown(plan, options, revived_access, context.output.color));
 }
 
 std::string LastWord(const v1::RecoveryPlan& plan) {
@@ -283,10 +288,10 @@ Status CompareAgain(const Context& context, v1::RecoveryPlan* plan) {
   constexpr int64_t kLongestComparisonMs = 10'000;  // the partitions are down meanwhile
   RecoveryCalls calls(context.client);
   TRY_ASSIGN(const auto surveys, Surveyor(calls).Survey(context.connection.bootstrap));
-  const auto comparison = WhileShowing(context, "reading the backup", [&] {
+  const auto findings = WhileShowing(context, "reading the backup", [&] {
     return CompareWithBackup(calls, *plan, surveys, kLongestComparisonMs);
   });
-  if (comparison) *plan->mutable_backup() = *comparison;
+  if (findings) *plan->mutable_backup() = findings->comparison;
   return {};
 }
 

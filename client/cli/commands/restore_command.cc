@@ -199,11 +199,13 @@ constexpr const char* kRestoreShape = R"({
               "former_replication_factor": "integer", "compacted": "boolean", "in_trash": "boolean",
               "bytes": "integer",
               "partitions": [{"partition": "integer", "log_start_offset": "integer", "end_offset": "integer",
-                              "complete_ms": "integer", "missing": "string", "may_tear": "boolean"}]}],
+                              "complete_ms": "integer", "missing": "string", "may_tear": "boolean",
+                              "term": "integer"}]}],
   "groups": "integer", "queues": "integer", "users": "integer", "acls": "integer", "quotas": "integer",
   "warnings": ["string"], "aborted_transactions": "integer", "tears": ["string"],
   "repeats": [{"kind": "string", "name": "string", "from_ms": "integer", "cause": "string"}],
-  "earlier_positions_ms": "integer", "rehearsal?": "boolean", "not_checked?": "string"
+  "earlier_positions_ms": "integer", "revoked_access": ["string"],
+  "rehearsal?": "boolean", "not_checked?": "string"
 })";
 
 }  // namespace

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/backup/restore/plan_losses.h"
 #include "server/cluster/queue_set.h"
@@ -74,6 +76,7 @@ void AddTopic(const RestorePoint& point, const TopicInfo& topic, const ClusterMe
                               ? std::min(partition.complete_ms, CommitsCompleteMs(point))
                               : partition.complete_ms);
     line->set_missing(Describe(partition.lack));
+    line->set_term(partition.term);
     to->set_bytes(to->bytes() + backup.chunks.index().Bytes(backup.log_start_offset) +
                   partition.piece_bytes);
   }
@@ -81,11 +84,16 @@ void AddTopic(const RestorePoint& point, const TopicInfo& topic, const ClusterMe
 
 void AddCounts(const RestorePoint& point, v1::RestorePlan* plan) {
   const ClusterMetadata& image = point.image;
-  for (const auto& [shard, groups] : point.offsets) {
-    plan->set_groups(plan->groups() +
-                     static_cast<int32_t>(std::ranges::count_if(
-                         groups, [](const auto& one) { return !one.second.offsets().empty(); })));
+  // A group that is younger than the resume time is restored too.
+  std::set<std::string> names;
+  for (const auto* shards : {&point.offsets, &point.newest_offsets}) {
+    for (const auto& [shard, groups] : *shards) {
+      for (const auto& [name, group] : groups) {
+        if (!group.offsets().empty()) names.insert(name);
+      }
+    }
   }
+  plan->set_groups(static_cast<int32_t>(names.size()));
   if (image.queues) {
     plan->set_queues(static_cast<int32_t>(std::ranges::count_if(
         image.queues->by_name, [](const auto& one) { return one.second->exists; })));
@@ -95,7 +103,37 @@ void AddCounts(const RestorePoint& point, v1::RestorePlan* plan) {
   plan->set_quotas(static_cast<int32_t>(quotas::OrEmpty(image.quotas).rates.size()));
 }
 
+/// The ACLs with that permission which `state` has and `other` lacks.
+std::vector<security::Acl> AclsOnlyIn(const security::SecurityState& state,
+                                      const security::SecurityState& other,
+                                      security::Permission permission) {
+  return state.acls->With({}, other.acls->Find({})).Find({.permission = permission});
+}
+
 }  // namespace
+
+void AddRevokedAccess(const ClusterMetadata& image, const ClusterMetadata& own,
+                      v1::RestorePlan* plan) {
+  if (image.cluster_id != own.cluster_id) return;
+  const security::SecurityState& backed_up = OrEmpty(image.security);
+  const security::SecurityState& kept = OrEmpty(own.security);
+  for (const auto& user : kept.users) {
+    if (backed_up.users_revision <= kept.users_revision) break;  // the backup is not ahead
+    const security::User* later = backed_up.FindUser(user->name);
+    if (later == nullptr) {
+      plan->add_revoked_access("the user '" + user->name + "' was deleted");
+    } else if (*later != *user) {
+      plan->add_revoked_access("the user '" + user->name + "' got a new password");
+    }
+  }
+  // ACLs have no revision, so it is not known which side is the newer one.
+  for (const security::Acl& acl : AclsOnlyIn(kept, backed_up, security::Permission::kAllow)) {
+    plan->add_revoked_access("the backup lacks the ACL " + security::Describe(acl));
+  }
+  for (const security::Acl& acl : AclsOnlyIn(backed_up, kept, security::Permission::kDeny)) {
+    plan->add_revoked_access("only the backup has the ACL " + security::Describe(acl));
+  }
+}
 
 uint64_t FirstTermOf(const RestorePoint& point) { return point.max_term + kTermsAhead; }
 

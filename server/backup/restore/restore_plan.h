@@ -15,6 +15,10 @@ v1::RestorePlan PlanOf(const RestorePoint& point, const ClusterMetadata& metadat
 /// Adds to the partitions the chunks that a check of the bucket has not found.
 void AddLostChunks(const v1::Verification& check, v1::RestorePlan* plan);
 
+/// Adds what `image` no longer allows and `own` still does, if both are of one cluster.
+void AddRevokedAccess(const ClusterMetadata& image, const ClusterMetadata& own,
+                      v1::RestorePlan* plan);
+
 /// The term with which restored groups begin.
 uint64_t FirstTermOf(const RestorePoint& point);
 

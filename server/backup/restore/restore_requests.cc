@@ -145,6 +145,14 @@ void PlanFrom(const Context& context, const Uuid& backup, const Owner& owner,
         AddOwner(owner, query, goes_back, &planned.plan);
         FindLostChunks(context, planned.point, planned.plan, next);
       })
+      .Then([&context](Planned& planned, const Next& next) {
+        // Without a majority, a restarted node has applied its log only up to its checkpoint.
+        context.foresee_metadata([&context, &planned, next](const Result<ClusterMetadataPtr>& own) {
+          const ClusterMetadataPtr known = own.ok() ? *own : context.metadata.Get();
+          AddRevokedAccess(planned.point->image, *known, &planned.plan);
+          next();
+        });
+      })
       .RunAndAnswer(std::move(done), [](Planned& planned) { return std::move(planned.plan); });
 }
 

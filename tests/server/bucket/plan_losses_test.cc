@@ -16,6 +16,7 @@
 #include "server/backup/restore/offset_restore.h"
 #include "server/backup/restore/restore_plan.h"
 #include "server/cluster/feature_level.h"
+#include "server/security/security_state.h"
 
 namespace jangada::server::backup {
 namespace {
@@ -157,6 +158,56 @@ TEST_F(PlanOfTails, AnIdlePartitionAndOneThatIsNotUploadedHoldNoGroupBack) {
   AddTopic("lagging", kLagging, TopicKind::kRecords, {{"remote.log.copy.disable", "true"}});
   EXPECT_EQ(Plan().complete_ms(), kNowMs);
   EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+}
+
+TEST_F(PlanOfTails, ATopicInTheTrashHoldsNoGroupBack) {
+  auto trashed = std::make_shared<TopicInfo>(*image_.FindTopic("lagging"));
+  trashed->deleted_at_ms = kNowMs - 400'000;
+  image_.EraseTopic(image_.FindTopic("lagging"));
+  image_.PutTopic(trashed);
+  for (const int64_t ago_ms : {0, 5'000, 305'000}) AddTailOfOrders(kNowMs - ago_ms);
+  AddTail(kNowMs - 300'000, {kLagging});
+  const v1::RestorePlan plan = Plan();
+  EXPECT_EQ(BillingOffset(), kNowMs - 5'000);
+  EXPECT_EQ(plan.complete_ms(), kNowMs);
+  EXPECT_THAT(plan.repeats(), IsEmpty());
+  EXPECT_THAT(Line(plan, "lagging").missing(), HasSubstr("its uploads had stopped"));
+}
+
+TEST_F(PlanOfTails, AGroupThatIsYoungerThanTheResumeTimeIsCounted) {
+  AddTailOfOrders(kNowMs);
+  AddTailOfOrders(kNowMs - 305'000).mutable_offsets(0)->clear_groups();
+  AddTail(kNowMs - 300'000, {kLagging});
+  EXPECT_EQ(Plan().groups(), 1);
+}
+
+TEST(RevokedAccess, IsWhatTheBackupHasEndedAndTheNodeStillGrants) {
+  const auto user = [](const std::string& name, const std::string& salt) {
+    return std::make_shared<const security::User>(security::User{name, {{.salt = salt}}});
+  };
+  const auto metadata = [](const security::SecurityState& state) {
+    ClusterMetadata made;
+    made.security = std::make_shared<const security::SecurityState>(state);
+    return made;
+  };
+  const std::vector<security::Acl> allow = {{.resource_name = "t", .principal = "User:carol"}};
+  std::vector<security::Acl> deny = allow;
+  deny[0].permission = security::Permission::kDeny;
+  security::SecurityState earlier = security::SecurityState().WithAcls(allow, {}).value();
+  earlier.users = {user("alice", "old"), user("bob", "old"), user("carol", "old")};
+  security::SecurityState later = security::SecurityState().WithAcls(deny, {}).value();
+  later.users = {user("bob", "new"), user("carol", "old"), user("dave", "new")};
+  later.users_revision = 1;
+
+  v1::RestorePlan plan;
+  AddRevokedAccess(metadata(later), metadata(earlier), &plan);
+  EXPECT_THAT(plan.revoked_access(),
+              ElementsAre("the user 'alice' was deleted", "the user 'bob' got a new password",
+                          HasSubstr("lacks the ACL allow User:carol"),
+                          HasSubstr("has the ACL deny User:carol")));
+  plan.Clear();
+  AddRevokedAccess(metadata(earlier), metadata(later), &plan);
+  EXPECT_THAT(plan.revoked_access(), IsEmpty());
 }
 
 TEST_F(PlanOfTails, GroupsResumeBeforeTheCreationOfAPartitionThatWasNeverUploaded) {

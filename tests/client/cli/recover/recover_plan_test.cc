@@ -116,7 +116,7 @@ Nodes Removed(const v1::RecoveryPlan& plan) {
 /// Answers as "topic 100-150 other 20-30".
 std::string OnlyInBackupOf(const std::vector<v1::SurveyResponse>& surveys,
                            const std::map<std::string, int64_t>& ends,
-                           const PlanOptions& options = {}) {
+                           const PlanOptions& options = {}, uint64_t term = 3) {
   v1::RestorePlan backup;
   for (const auto& [name, end] : ends) {
     v1::RestorePlan::Topic* topic = backup.add_topics();
@@ -125,6 +125,7 @@ std::string OnlyInBackupOf(const std::vector<v1::SurveyResponse>& surveys,
     topic->set_in_trash(name == "trashed");
     topic->add_partitions()->set_end_offset(end);
     topic->mutable_partitions(0)->set_log_start_offset(20);
+    topic->mutable_partitions(0)->set_term(term);
   }
   std::string text;
   for (const auto& range : OnlyInBackup(MakePlan(surveys, options).value(), surveys, backup)) {
@@ -145,6 +146,25 @@ TEST(RecoverPlan, TheBackupIsComparedOnlyWhereThePlanGivesRecordsUp) {
   EXPECT_EQ(OnlyInBackupOf(world.Left({1, 2, 3}), ends), "ahead 100-150");
   EXPECT_EQ(OnlyInBackupOf(world.Left({1, 2, 3}), ends, {.give_up = {"single"}}),
             "ahead 100-150 single 20-30");
+}
+
+TEST(RecoverPlan, UncommittedRecordsDoNotStandForThoseThatALaterLeaderBackedUp) {
+  World world(3);
+  world.Add("t", 0, {1, 2, 3});
+  const std::vector<v1::SurveyResponse> surveys = world.Left({3});
+  EXPECT_EQ(OnlyInBackupOf(surveys, {{"t", 95}}, {}, /*term=*/4), "t 90-95");
+  EXPECT_EQ(OnlyInBackupOf(surveys, {{"t", 150}}, {}, /*term=*/4), "t 90-150");
+  EXPECT_EQ(OnlyInBackupOf(surveys, {{"t", 90}}, {}, /*term=*/4), "");
+  EXPECT_EQ(OnlyInBackupOf(surveys, {{"t", 95}}, {}, /*term=*/3), "");
+  EXPECT_EQ(OnlyInBackupOf(surveys, {{"t", 95}}, {}, /*term=*/0), "t 90-95")
+      << "an older node names no term";
+}
+
+TEST(RecoverPlan, ItWarnsOfRevivedAccessOnlyIfTheControllerMayLackChanges) {
+  World world(3);
+  world.Add("single", 0, {1});
+  EXPECT_NE(RevivedAccessText(PlanOf(world, {3}), {}).find("deleted users"), std::string::npos);
+  EXPECT_EQ(RevivedAccessText(PlanOf(world, {2, 3}), {"a change"}), "");
 }
 
 TEST(RecoverPlan, TopicsThatTheRecoveredControllerHasMissedAreOnlyInTheBackup) {
