@@ -160,7 +160,7 @@ class GrowthTest(MachinesCase):
         second.address = f"{HOST}:{second.port}"
         first.node("join", second.address, "--allow-anonymous", "--id", "1")
         second.jangada("wait", "--ready")
-        self.assertEqual((first.members(), factors(first)), ([1, 2], {}))
+        self.assertEqual((second.members(), factors(second)), ([1, 2], {}))
 
         for machine in (first, second):
             lose_disk(machine)
