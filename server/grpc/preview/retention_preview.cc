@@ -198,18 +198,19 @@ class LossEstimate : public std::enable_shared_from_this<LossEstimate> {
   }
 
   /// A delayed job was accepted because it is due within the present retention. Partitions do not
-  /// report the due dates, so any shorter retention may be too short.
+  /// report the due dates, so any shorter retention may be too short. A new job counts as waiting
+  /// until a worker has asked for it, even if it is delayed.
   void FinishWithDelayedJobs() {
     if (change_.ms < 0 || call_->broker().metadata()->queues == nullptr) return call_->Answer();
     call_->broker().queues().Survey({}, [self = shared_from_this()](const QueueSurvey& survey) {
-      int64_t delayed = 0;
+      int64_t jobs = 0;
       for (const QueueBacklog& backlog : survey.backlogs) {
-        if (backlog.topic == self->topic_->name) delayed += backlog.delayed;
+        if (backlog.topic == self->topic_->name) jobs += backlog.waiting + backlog.delayed;
       }
-      if (delayed > 0) {
+      if (jobs > 0) {
         AddWarning(self->response_, v1::ChangeWarning::DELAYED_JOBS_EXPIRE,
                    self->WouldKeep() + ", which deletes those of its " +
-                       Counted(delayed, "delayed job") + " that are due later than that.");
+                       Counted(jobs, "waiting or delayed job") + " that are due later than that.");
       }
       self->call_->Answer();
     });
