@@ -59,6 +59,18 @@ void ReadRecords(const QueueCalls& calls, std::vector<DeadJob>& jobs) {
 
 }  // namespace
 
+Status Client::AlterQueueConfigs(std::string queue, ConfigChanges changes, int64_t timeout_ms) {
+  v1::AlterQueueRequest request;
+  request.set_queue(std::move(queue));
+  if (const auto letters = changes.set.extract("errors.deadletterqueue.topic.name")) {
+    request.set_dead_letter_topic(letters.mapped());
+    if (letters.mapped().empty()) request.add_unset(letters.key());
+  }
+  request.mutable_set()->insert(changes.set.begin(), changes.set.end());
+  for (std::string& key : changes.reset) request.add_unset(std::move(key));
+  return QueueCalls{*this, timeout_ms}.Alter(request);
+}
+
 Status QueueCalls::Create(const v1::CreateQueueRequest& request) const {
   TRY(AskOfQueue<v1::CreateQueueResponse>(*this, CallKind::kChange, request));
   return {};

@@ -70,6 +70,8 @@ class Client {
   Result<TopicsView> DescribeTopics(std::vector<std::string> names, int64_t timeout_ms);
   /// kUnknownTopic.
   Status AlterTopicConfigs(std::string topic, ConfigChanges changes, int64_t timeout_ms);
+  /// The settings of a queue, also of one that does not exist yet (docs/develop/queues.md).
+  Status AlterQueueConfigs(std::string queue, ConfigChanges changes, int64_t timeout_ms);
   /// Raises the number of partitions to `total`, once the new ones have leaders. Keys may belong to
   /// other partitions afterwards. kUnknownTopic; kInvalidArgument: there are so many already.
   Status CreatePartitions(std::string topic, int32_t total, int64_t timeout_ms);

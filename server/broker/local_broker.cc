@@ -102,13 +102,17 @@ LocalBroker::LocalBroker(const Context& context)
                      .metadata = context.metadata,
                      .transport = context.transport},
                     static_cast<int32_t>(context.config.transactions.partitions)),
-      queues_(
-          {.broker = *this,
-           .replicas = context.replicas,
-           .leaders = context.leaders,
-           .transport = context.transport,
-           .submit = std::bind_front(&LocalBroker::Submit, this),
-           .await_current_metadata = std::bind_front(&LocalBroker::AwaitCurrentMetadata, this)}),
+      queues_({.broker = *this,
+               .replicas = context.replicas,
+               .leaders = context.leaders,
+               .transport = context.transport,
+               .submit = std::bind_front(&LocalBroker::Submit, this),
+               .await_current_metadata = std::bind_front(&LocalBroker::AwaitCurrentMetadata, this),
+               .is_metadata_current =
+                   [this] {
+                     const Controller* controller = controller_;
+                     return controller != nullptr && controller->is_current();
+                   }}),
       mirrors_({.replicas = context.replicas,
                 .metadata = context.metadata,
                 .submit = std::bind_front(&LocalBroker::Submit, this)}),

@@ -42,6 +42,7 @@ void ToProto(const QueueBacklog& backlog, v1::QueueBacklog* out) {
   out->set_growing_ms(backlog.growing_ms);
   out->set_delay_exceeds_retention(backlog.delay_exceeds_retention);
   out->set_held_back(backlog.held_back);
+  out->set_behind_key(backlog.behind_key);
 }
 
 QueueBacklog FromProto(const v1::QueueBacklog& in) {
@@ -69,7 +70,8 @@ QueueBacklog FromProto(const v1::QueueBacklog& in) {
           .recently_dead = in.recently_dead(),
           .growing_ms = in.growing_ms(),
           .delay_exceeds_retention = in.delay_exceeds_retention(),
-          .held_back = in.held_back()};
+          .held_back = in.held_back(),
+          .behind_key = in.behind_key()};
 }
 
 void ToProto(const QueueMember& member, v1::QueueWorker* out) {

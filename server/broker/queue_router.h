@@ -21,6 +21,7 @@ class QueueRouter final : public queues::QueueHost {
     Transport& transport;
     std::function<void(request::Request, Callback<Status>)> submit;  // to the controller
     std::function<void(int64_t timeout_us, Callback<Status>)> await_current_metadata;
+    std::function<bool()> is_metadata_current;
   };
   using Answerer = std::function<void(queue_calls::Question, Callback<Result<Bytes>>)>;
 
@@ -36,6 +37,7 @@ class QueueRouter final : public queues::QueueHost {
 
   // QueueHost
   ClusterMetadataPtr metadata() const override { return context_.broker.metadata(); }
+  bool IsMetadataCurrent() const override { return context_.is_metadata_current(); }
   void AwaitCurrentMetadata(GroupId from, Callback<Status> done) override;
   void AllocateProducerId(GroupId from, Callback<Result<int64_t>> done) override;
   void SendDeadLetters(GroupId from, GroupId target, Bytes batch, Callback<Status> done) override;

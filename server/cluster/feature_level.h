@@ -35,7 +35,7 @@ inline constexpr uint32_t kFloorFeatureLevel = 17;
 /// [0] is the floor. A new level is a new line.
 inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1},  // 17
-    {.peer_protocol = 1},  // 18: topics grow to three replicas
+    {.peer_protocol = 1},  // 18: topics grow to three replicas; queues keep each key's order
 });
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFloorFeatureLevel + kFeatureLevels.size() - 1;
@@ -49,6 +49,8 @@ constexpr const FeatureLevel& FeaturesOf(uint32_t level) {
 
 /// The metadata records which topics get three replicas once there are three nodes.
 inline constexpr uint32_t kGrowingReplicasFeatureLevel = 18;
+/// A queue may have the setting kKeyOrderKey.
+inline constexpr uint32_t kKeyOrderFeatureLevel = 18;
 
 // ---- levels by which stored data is read ----
 

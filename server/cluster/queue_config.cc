@@ -91,6 +91,8 @@ constexpr auto kSettings = std::to_array<Setting>({
      SetInteger<&C::heartbeat_interval_ms, 100, 60'000>, "Between a worker's heartbeats."},
     {kQueueIsolationKey, "read_uncommitted", "read_committed or read_uncommitted", SetIsolation,
      "Whether the records of open and aborted transactions are delivered."},
+    {kKeyOrderKey, "false", kBoolean, SetBoolean<&C::keeps_key_order>,
+     "Whether a record waits until all earlier records of its key are finished."},
     {"share.partition.max.record.locks", "2000", "a number from 1 to 10000",
      SetInteger<&C::max_locks, 1, 10'000>, "So many records of a partition may be in flight."},
     {"share.record.lock.duration.ms", "30000", "milliseconds from 1000 to 3600000",

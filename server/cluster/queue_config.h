@@ -15,6 +15,7 @@ namespace jangada::server {
 
 inline constexpr char kQueueStartKey[] = "share.auto.offset.reset";
 inline constexpr char kQueueIsolationKey[] = "share.isolation.level";
+inline constexpr char kKeyOrderKey[] = "share.key.order.enable";
 inline constexpr char kDeadLetterTopicKey[] = "errors.deadletterqueue.topic.name";
 /// A record with this header, in decimal milliseconds since 1970, is not delivered before then.
 inline constexpr std::string_view kDeliverAtHeader = "jangada-deliver-at";
@@ -35,6 +36,7 @@ struct QueueConfig {
   int64_t backoff_ms = 0;
   int64_t max_backoff_ms = 300'000;
   bool heeds_deliver_at = true;
+  bool keeps_key_order = false;
   std::string dead_letter_topic = {};
   bool copies_dead_records = false;
 

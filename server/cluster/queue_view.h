@@ -62,7 +62,8 @@ struct QueueBacklog {
   int64_t recently_dead = 0;
   int64_t growing_ms = 0;  // for so long `waiting` has grown
   bool delay_exceeds_retention = false;
-  int64_t held_back = 0;  // offsets from the first record of an open transaction on
+  int64_t held_back = 0;   // offsets from the first record of an open transaction on
+  int64_t behind_key = 0;  // of `waiting`: an earlier record of their key is unfinished
 
   int64_t unfinished() const { return waiting + in_flight + delayed + dying; }
 
@@ -76,6 +77,7 @@ struct QueueBacklog {
     dying += other.dying;
     dead += other.dead;
     held_back += other.held_back;
+    behind_key += other.behind_key;
     accepted_total += other.accepted_total;
     dead_total += other.dead_total;
     lost_total += other.lost_total;

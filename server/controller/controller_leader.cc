@@ -239,6 +239,11 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterQueue& request) 
   TRY(CheckQueueName(request.change.name));
   TRY(Configured(metadata(), request.change));
   TRY(CheckQueueLimits(metadata(), request.change));
+  const auto order = request.change.configs.find(kKeyOrderKey);
+  const bool sets_order = order != request.change.configs.end() && order->second;
+  if (sets_order && metadata().feature_level < kKeyOrderFeatureLevel) {
+    return NeedsFeatureLevel(kKeyOrderFeatureLevel, metadata().feature_level);
+  }
   return record::Body(record::AlterQueue{request.change});
 }
 

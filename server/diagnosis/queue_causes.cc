@@ -26,6 +26,12 @@ bool IsHinderedBy(const v1::QueueBacklog& queue) {
   return queue.hindrance() == kHindrance;
 }
 
+template <bool kBehindKeys>
+bool IsFullWith(const v1::QueueBacklog& queue) {
+  return queue.hindrance() == v1::QueueBacklog::FULL &&
+         (queue.behind_key() > queue.delayed()) == kBehindKeys;
+}
+
 template <bool kWorkers>
 bool IsStalledWith(const v1::QueueBacklog& queue) {
   return IsStalled(queue) && queue.has_workers() == kWorkers &&
@@ -54,7 +60,12 @@ constexpr auto kQueueRules = std::to_array<QueueRule>({
      .what = "dead letters that cannot be written to the dead-letter queue",
      .impact = "they wait, and none is lost",
      .next = "jangada queue describe says why"},
-    {.applies = IsHinderedBy<v1::QueueBacklog::FULL>,
+    {.applies = IsFullWith</*kBehindKeys=*/true>,
+     .kind = "queue_full",
+     .label = "held up by a key",
+     .what = "reached the limit of unfinished records with keys",
+     .next = "new records are taken as that key's jobs finish; see its job with jangada consume"},
+    {.applies = IsFullWith</*kBehindKeys=*/false>,
      .kind = "queue_full",
      .label = "full",
      .what = "reached the limit of delayed and failed records",

@@ -24,6 +24,9 @@ void AddQueueFamilies(const std::vector<QueueBacklog>& sums, bool names_queues,
   };
   add(kGauge, "jangada_queue_waiting_records", "Records that wait for a worker of the queue.",
       &QueueBacklog::waiting);
+  add(kGauge, "jangada_queue_behind_key_records",
+      "Those of the waiting records that wait for an earlier record of their key.",
+      &QueueBacklog::behind_key);
   add(kGauge, "jangada_queue_in_flight_records", "Records that its workers hold.",
       &QueueBacklog::in_flight);
   add(kGauge, "jangada_queue_delayed_records", "Records that are not due yet.",

@@ -15,6 +15,7 @@ jangada_library(jangada_partition
           queues/local_read_fallback.cc queues/partition_queues.cc queues/queue_leader.cc queues/queue_states.cc
           queues/redriver.cc queues/settle_journal.cc queues/unpacked_batch.cc queues/watchers.cc
           queues/backlog_trend.cc queues/longest_delay.cc queues/run_counts.cc
+          queues/key_lines.cc queues/key_order.cc queues/key_reader.cc
   PUBLIC jangada_bucket jangada_replication jangada_cluster jangada_due_dates jangada_workers jangada_quotas
   PRIVATE jangada_cleaner jangada_record_batch jangada_log jangada_visible_batches)
 

@@ -43,10 +43,8 @@ class QueueWorkerTest : public LibraryTest {
   }
 
   void RetryWithoutBackoff() {
-    v1::AlterQueueRequest request;
-    request.set_queue(name_);
-    (*request.mutable_set())["share.retry.backoff.ms"] = "0";
-    ASSERT_TRUE((client::QueueCalls{*client_, kCallMs}.Alter(request).ok()));
+    const client::ConfigChanges changes{.set = {{"share.retry.backoff.ms", "0"}}};
+    ASSERT_TRUE(client_->AlterQueueConfigs(name_, changes, kCallMs).ok());
   }
 
   void AwaitWarning(const std::string& words) {

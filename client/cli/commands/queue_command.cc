@@ -177,6 +177,8 @@ Command QueueCreateRow() {
                   DeadLettersOption(&options->dead_letters),
                   QueueSettingOption(&options->set)},
       .examples = {{"All records of a topic", "jangada queue create mailers mails"},
+                   {"One job at a time for each key, in their order",
+                    "jangada queue create billing payments --set share.key.order.enable=true"},
                    {"Only new records, with three attempts and dead letters",
                     "jangada queue create mailers mails --from end --dead-letters failed-mails "
                     "--set share.delivery.count.limit=3"}},

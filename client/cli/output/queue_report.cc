@@ -20,8 +20,8 @@ constexpr const char* kLostFromQueue =
     "workers";
 
 constexpr const char* kBacklogShape =
-    R"("waiting": "integer", "in_flight": "integer", "delayed": "integer", "dying": "integer",
-  "dead": "integer", "oldest_seconds": "number|null", "accepted_total": "integer",
+    R"("waiting": "integer", "behind_key": "integer", "in_flight": "integer", "delayed": "integer",
+  "dying": "integer", "dead": "integer", "oldest_seconds": "number|null", "accepted_total": "integer",
   "dead_total": "integer", "lost_total": "integer", "hindrance": "string|null")";
 
 std::string HindranceName(const v1::QueueBacklog& backlog) {
@@ -40,6 +40,7 @@ v1::QueueBacklog SumOf(const Backlogs& backlogs) {
   sum.set_oldest_age_ms(-1);
   for (const v1::QueueBacklog& one : backlogs) {
     sum.set_waiting(sum.waiting() + one.waiting());
+    sum.set_behind_key(sum.behind_key() + one.behind_key());
     sum.set_in_flight(sum.in_flight() + one.in_flight());
     sum.set_delayed(sum.delayed() + one.delayed());
     sum.set_dying(sum.dying() + one.dying());
@@ -76,6 +77,7 @@ class BacklogTable {
     const bool is_hindered = sum.hindrance() != v1::QueueBacklog::NONE;
     std::vector<std::string> header = header_;
     header.insert(header.end(), {"WAITING", "IN-FLIGHT", "DELAYED", "DEAD", "OLDEST-SECONDS"});
+    if (sum.behind_key() > 0) header.emplace_back("BEHIND-KEY");
     if (sum.dying() > 0) header.emplace_back("DYING");
     if (sum.lost_total() > 0) header.emplace_back("LOST");
     if (is_hindered) header.emplace_back("HINDRANCE");
@@ -85,6 +87,7 @@ class BacklogTable {
       row.insert(row.end(),
                  {one.waiting(), one.in_flight(), one.delayed(), Toned(one.dead(), Tone::kWarning),
                   HasOldest(one) ? Fixed(OldestSeconds(one), 1) : ""});
+      if (sum.behind_key() > 0) row.emplace_back(one.behind_key());
       if (sum.dying() > 0) row.emplace_back(one.dying());
       if (sum.lost_total() > 0) row.push_back(Toned(one.lost_total(), Tone::kBad));
       if (is_hindered) row.emplace_back(HindranceName(one), Tone::kBad);
@@ -105,6 +108,7 @@ class BacklogTable {
 
 Json WithBacklog(Json object, const v1::QueueBacklog& backlog) {
   object["waiting"] = backlog.waiting();
+  object["behind_key"] = backlog.behind_key();
   object["in_flight"] = backlog.in_flight();
   object["delayed"] = backlog.delayed();
   object["dying"] = backlog.dying();

@@ -28,6 +28,7 @@ class QueueDescription:
     workers: tuple[str, ...]  # their client ids
     hindrances: dict[TopicPartition, str]  # why a partition cannot go on, or that it has not answered
     configs: dict[str, str]
+    behind_key: int = 0  # of those that wait: an earlier record of their key is unfinished
 
 
 def deliver_at(when: datetime | timedelta) -> dict[str, str]:
@@ -84,7 +85,8 @@ def describe(nodes: Nodes, name: str) -> QueueDescription:
         delayed=sum(row.delayed for row in rows), dead=sum(row.dead + row.dying for row in rows),
         oldest_age=max([0, *(row.oldest_age_ms for row in rows)]) / 1000,
         workers=tuple(worker.client_id for worker in answer.workers), hindrances=hindrances,
-        configs={setting.name: setting.value for setting in answer.settings})
+        configs={setting.name: setting.value for setting in answer.settings},
+        behind_key=sum(row.behind_key for row in rows))
 
 
 def delete(nodes: Nodes, name: str) -> None:

@@ -10,6 +10,7 @@ import { BACKLOG_COLUMNS, queueState, totalOf, troublesOf } from "./queues.js";
 import { Table } from "./table.js";
 
 const MAX_NAMED_RANGES = 5;
+const KEY_ORDER = "share.key.order.enable";
 
 const topicsOf = (queue) =>
   [...new Set([...queue.partitions, ...queue.silent_partitions].map((row) => row.topic))].sort();
@@ -36,6 +37,26 @@ function deleteQueue(name, queue) {
       return `Deleted queue ${name}.`;
     },
   });
+}
+
+function keyOrderButton(name, settings) {
+  const setting = settings.find((row) => row.name === KEY_ORDER);
+  const isOn = setting?.value === "true";
+  const label = isOn ? "Give up key order" : "Keep key order";
+  const open = () =>
+    openDialog({
+      title: `${label} in queue ${name}`,
+      text: isOn
+        ? "Jobs that wait for their keys are delivered at once, in any order."
+        : "Each key gets one job at a time, in their order. Jobs that workers hold now run on side by side.",
+      action: label,
+      danger: isOn,
+      async submit() {
+        await call("Queue/AlterQueue", { queue: name, set: { [KEY_ORDER]: String(!isOn) } });
+        return `Queue ${name} ${isOn ? "keeps no order" : "keeps each key's order"} now.`;
+      },
+    });
+  return setting && button(label, open, { needs: "Queue/AlterQueue" });
 }
 
 function goneOffsets(outcomes) {
@@ -161,6 +182,8 @@ export function queueView(name) {
       show(
         actions,
         total.dead > 0 && button("Redrive dead records", () => redrive(name, rows), { needs: "Queue/RedriveQueue" }),
+        " ",
+        keyOrderButton(name, queue.settings),
         " ",
         button("Delete queue", () => deleteQueue(name, queue), { class: "danger", needs: "Queue/DeleteQueue" }),
       );

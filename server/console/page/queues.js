@@ -12,6 +12,7 @@ export function totalOf(backlogs, silent = 0) {
   const total = (field) => sum(backlogs, (row) => row[field]);
   return {
     waiting: total("waiting"),
+    behind_key: total("behind_key"),
     in_flight: total("in_flight"),
     delayed: total("delayed"),
     held_back: total("held_back"),
@@ -34,9 +35,17 @@ function figureColumn(title, field, format, note) {
   return { title, number: true, cell, sort: (row) => row[field] };
 }
 
+const whyWaiting = (row) =>
+  [
+    row.behind_key > 0 && `${count(row.behind_key)} behind their keys`,
+    row.held_back > 0 && `and ${count(row.held_back)} held back`,
+  ]
+    .filter(Boolean)
+    .join(", ");
+
 /** For rows of totalOf(). */
 export const BACKLOG_COLUMNS = [
-  figureColumn("Waiting", "waiting", count, (row) => row.held_back > 0 && `and ${count(row.held_back)} held back`),
+  figureColumn("Waiting", "waiting", count, whyWaiting),
   figureColumn("In flight", "in_flight", count),
   figureColumn("Delayed", "delayed", count),
   figureColumn("Dead", "dead", count, (row) => row.dying > 0 && `and ${count(row.dying)} dying`),

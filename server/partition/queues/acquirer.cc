@@ -12,6 +12,7 @@ constexpr int64_t kBucketWaitUs = 300'000;
 constexpr int kMostReadsOfCall = 64;
 constexpr int kStepsOfTurn = 2'000;
 constexpr int32_t kMostRecordsUnpackedOnShard = 20'000;
+constexpr size_t kMostBytesHashedOnShard = 1 << 20;
 
 bool IsAbandoned(const AcquireRecords& request) {
   return request.abandoned != nullptr && request.abandoned->cancelled();
@@ -37,6 +38,7 @@ void Acquirer::DropBatches() {
 // ---- what goes next ----
 
 bool Acquirer::IsFull() const {
+  if (order_ && order_->IsFull()) return true;
   const size_t runs = std::max(core_.table.runs(), core_.applied().unfinished.size());
   if (runs < kGuaranteedRuns) return false;
   return runs >= kMaxRuns || !core_.memory().runs.HasRoom(core_.owner) ||
@@ -44,7 +46,9 @@ bool Acquirer::IsFull() const {
 }
 
 std::string Acquirer::WhyFull() const {
-  const std::string cause = "too many records are delayed or wait for another attempt";
+  std::string cause = order_ ? order_->DescribeLongestLine() : "";
+  if (!cause.empty()) return cause;
+  cause = "too many records are delayed or wait for another attempt";
   if (!core_.memory().runs.HasRoom(core_.owner)) {
     return cause + " on the node" + core_.memory().runs.LargestHolder();
   }
@@ -53,9 +57,8 @@ std::string Acquirer::WhyFull() const {
 }
 
 int64_t Acquirer::LocksLeft() const {
-  return journal_.is_refused()
-             ? 0
-             : core_.config.max_locks - core_.table.records(RecordState::kAcquired);
+  if (journal_.is_refused() || (order_ && order_->holds_all())) return 0;
+  return core_.config.max_locks - core_.table.records(RecordState::kAcquired);
 }
 
 std::optional<Acquirer::Candidate> Acquirer::Choose() const {
@@ -83,6 +86,7 @@ std::optional<Acquirer::Candidate> Acquirer::ChooseOrdinary() const {
     available = table.FirstAvailableFrom(from);
   if (available != nullptr) return CandidateOf(*available);
   if (table.next() < from || table.next() >= visible.end || IsFull()) return std::nullopt;
+  if (order_ && !order_->TakesNewRecords()) return std::nullopt;
   return Candidate{.offsets = {table.next(), visible.end}, .is_new = true};
 }
 
@@ -135,17 +139,17 @@ void Acquirer::Answer() {
 /// accepted. The next calls are served meanwhile, and those of one turn share one confirmation.
 void Acquirer::AnswerOnceConfirmed(Call call, AcquiredRecords acquired) {
   unconfirmed_[++answers_] = {call.request.worker, acquired.ranges, call.locked_us};
-  core_.partition.replica().ReadBarrier(
-      [this, lifetime = core_.lifetime().watch(), number = answers_, call = std::move(call),
-       acquired = std::move(acquired)](const Status& leads) mutable {
-        if (lifetime.has_ended()) return call.done(QueueMoved());
-        const bool is_locked = unconfirmed_.erase(number) > 0;
-        if (is_locked && leads.ok() && !IsAbandoned(call.request))
-          return call.done(std::move(acquired));
-        if (is_locked) Unlock(call.request.worker, acquired.ranges);
-        if (!leads.ok()) return call.done(leads.error());
-        call.done(AcquiredRecords{.lock_ms = acquired.lock_ms, .has_more = true});
-      });
+  journal_.AwaitDeliverable([this, lifetime = core_.lifetime().watch(), number = answers_,
+                             call = std::move(call),
+                             acquired = std::move(acquired)](const Status& leads) mutable {
+    if (lifetime.has_ended()) return call.done(QueueMoved());
+    const bool is_locked = unconfirmed_.erase(number) > 0;
+    if (is_locked && leads.ok() && !IsAbandoned(call.request))
+      return call.done(std::move(acquired));
+    if (is_locked) Unlock(call.request.worker, acquired.ranges);
+    if (!leads.ok()) return call.done(leads.error());
+    call.done(AcquiredRecords{.lock_ms = acquired.lock_ms, .has_more = true});
+  });
 }
 
 void Acquirer::UnlockUnanswered(int64_t by_us) {
@@ -188,6 +192,11 @@ bool Acquirer::Step(Call& call) {
   if (LocksLeft() <= 0) return false;
   std::optional<Candidate> candidate = taken == 0 ? Choose() : ChooseOrdinary();
   if (!candidate) return false;
+  if (order_ && !candidate->is_new) {
+    const int64_t most = std::min(call.request.max_records - taken, LocksLeft());
+    candidate->offsets = order_->AdmitAvailable(candidate->offsets, most);
+    if (candidate->offsets.empty()) return true;
+  }
   std::optional<BatchWindow::Extent> extent = fresh_.Find(candidate->offsets.first);
   if (!extent) extent = retried_.Find(candidate->offsets.first);
   if (!extent) extent = due_records_.Find(candidate->offsets.first);
@@ -198,8 +207,16 @@ bool Acquirer::Step(Call& call) {
   }
   candidate->offsets = candidate->offsets.Within(extent->offsets);
   if (extent->batch != nullptr) return TakeFrom(extent->batch, *candidate, call);
-  core_.table.Skip(candidate->offsets);
+  Skip(candidate->offsets);
   return true;
+}
+
+/// The next leader may not have compacted its log yet. Unless it knows that these records were
+/// skipped, it delivers them after the later ones of their keys.
+void Acquirer::Skip(OffsetRange offsets) {
+  core_.table.Skip(offsets);
+  const int64_t clean_point = core_.partition.state().compaction().points().clean_point;
+  if (order_ && offsets.first < clean_point) journal_.Fence();
 }
 
 /// REQUIRES: the candidate lies within the batch.
@@ -213,10 +230,11 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
   wanted = is_suspect ? 1 : std::min({wanted, all.size(), LocksLeft()});
   OffsetRange offsets{all.first, all.first + wanted};
   const bool honours_due_dates = candidate.is_new && core_.config.heeds_deliver_at;
+  const bool needs_keys = candidate.is_new && order_;
   if (const std::optional<UnpackedBatch>& unpacked = batch->unpacked) {
     offsets = unpacked->Filled(offsets);
     if (offsets.empty()) {
-      core_.table.Skip(unpacked->Hole(all));
+      Skip(unpacked->Hole(all));
       return true;
     }
     const auto delayed = honours_due_dates
@@ -227,7 +245,7 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
       return true;
     }
     if (delayed) offsets.end = delayed->offset;
-  } else if (honours_due_dates || batch->has_holes() ||
+  } else if (honours_due_dates || needs_keys || batch->has_holes() ||
              AcquiredRecordsBuilder::IsWorthSlicing(*batch, wanted)) {
     Unpack(batch);
     return true;
@@ -236,6 +254,9 @@ bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candi
       call.builder.BytesWith(*batch, offsets) > call.request.max_bytes) {
     return false;
   }
+  if (order_ && needs_keys && batch->unpacked)
+    offsets = order_->AdmitNew(offsets, *batch->unpacked);
+  if (offsets.empty()) return true;
   const int64_t now_us = core_.executor().NowUs();
   if (call.builder.records() == 0) call.locked_us = now_us;
   core_.table.Lock(offsets, candidate.state, call.request.worker, now_us);
@@ -281,7 +302,9 @@ void Acquirer::Read(const Candidate& candidate) {
 }
 
 void Acquirer::Unpack(const std::shared_ptr<KeptBatch>& batch) {
-  const bool is_cheap = !batch->is_compressed && batch->records <= kMostRecordsUnpackedOnShard;
+  const bool hashes_keys = order_.has_value();
+  const bool is_cheap = !batch->is_compressed && batch->records <= kMostRecordsUnpackedOnShard &&
+                        (!hashes_keys || batch->stored.bytes.size() <= kMostBytesHashedOnShard);
   const auto on_unpacked = [this, batch, hold = waiting_.Set()](Result<UnpackedBatch> unpacked) {
     if (!unpacked.ok()) {
       damage_ = unpacked.error().message;
@@ -297,7 +320,7 @@ void Acquirer::Unpack(const std::shared_ptr<KeptBatch>& batch) {
   };
   RunAside(
       is_cheap ? nullptr : core_.partition.options().workers, core_.caller_key, core_.executor(),
-      [stored = batch->stored] { return UnpackedBatch::Of(stored); },
+      [stored = batch->stored, hashes_keys] { return UnpackedBatch::Of(stored, hashes_keys); },
       core_.lifetime().Guard(on_unpacked));
 }
 

@@ -16,6 +16,7 @@
 #include "server/partition/queues/acquired_records_builder.h"
 #include "server/partition/queues/batch_window.h"
 #include "server/partition/queues/due_record_cache.h"
+#include "server/partition/queues/key_order.h"
 #include "server/partition/queues/local_read_fallback.h"
 #include "server/partition/queues/settle_journal.h"
 
@@ -28,7 +29,9 @@ class Acquirer {
   static constexpr size_t kMaxRuns = 100'000;
   static constexpr size_t kGuaranteedRuns = 500;
 
-  Acquirer(QueueCore& core, const SettleJournal& journal) : core_(core), journal_(journal) {}
+  /// `order` is empty while the queue keeps no order.
+  Acquirer(QueueCore& core, SettleJournal& journal, std::optional<KeyOrder>& order)
+      : core_(core), journal_(journal), order_(order) {}
   ~Acquirer();
   Acquirer(const Acquirer&) = delete;
   Acquirer& operator=(const Acquirer&) = delete;
@@ -89,11 +92,13 @@ class Acquirer {
   /// Takes one step for the call. Returns false if the call is ready to be answered.
   bool Step(Call& call);
   bool TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candidate, Call& call);
+  void Skip(OffsetRange offsets);
   void Read(const Candidate& candidate);
   void Unpack(const std::shared_ptr<KeptBatch>& batch);
 
   QueueCore& core_;
-  const SettleJournal& journal_;
+  SettleJournal& journal_;
+  std::optional<KeyOrder>& order_;
   std::deque<Call> calls_;
   std::map<uint64_t, Unconfirmed> unconfirmed_;  // by their number among `answers_`
   uint64_t answers_ = 0;

@@ -7,7 +7,7 @@
 
 namespace jangada::server::queues {
 
-/// Markers behind the last record are not counted.
+/// For a worker. Markers behind the last record are not counted.
 int64_t BacklogTracker::Waiting() const {
   const PartitionState& state = core_.partition.state();
   const bool ends_with_markers =
@@ -54,7 +54,7 @@ QueueBacklog BacklogTracker::Backlog() const {
                        .partition = core_.partition.where().partition,
                        .start_offset = table.start_offset(),
                        .end_offset = core_.end_offset(),
-                       .waiting = Waiting(),
+                       .waiting = Waiting() + table.records(RecordState::kBehindKey),
                        .in_flight = table.records(RecordState::kAcquired),
                        .delayed = table.records(RecordState::kDelayed),
                        .dying = table.records(RecordState::kArchiving),
@@ -65,6 +65,7 @@ QueueBacklog BacklogTracker::Backlog() const {
                        .lost_ago_ms = lost_us_ ? (now.us - *lost_us_) / 1000 : -1};
   backlog.held_back = std::max<int64_t>(
       0, core_.partition.state().records_end_offset() - std::max(core_.end_offset(), table.next()));
+  backlog.behind_key = table.records(RecordState::kBehindKey);
   backlog.has_workers =
       backlog.in_flight > 0 || (asked_us_ && now.us - *asked_us_ < kWorkersRememberedUs);
   if (backlog.waiting + backlog.in_flight > 0) {
@@ -72,7 +73,7 @@ QueueBacklog BacklogTracker::Backlog() const {
                                        first_fell_due_ms_.value_or(now.date_ms)});
     backlog.oldest_age_ms = now.date_ms - since_ms;
   }
-  if (backlog.waiting > 0 && has_waiting_) backlog.stalled_ms = (now.us - progress_us_) / 1000;
+  if (Waiting() > 0 && has_waiting_) backlog.stalled_ms = (now.us - progress_us_) / 1000;
   return backlog;
 }
 

@@ -26,8 +26,10 @@ void BacklogTrend::CountFinished(const QueueState& state, int64_t now_us) {
 
 void BacklogTrend::Observe(const QueueBacklog& backlog, int64_t now_us) {
   if (last_ && now_us - last_->at_us < kBetweenObservationsUs) return;
-  const bool grows = last_ && backlog.waiting > last_->waiting;
-  last_ = {now_us, backlog.waiting, grows ? last_->growing_since_us : now_us};
+  const int64_t waiting =
+      backlog.waiting - backlog.behind_key;  // more workers would not take those
+  const bool grows = last_ && waiting > last_->waiting;
+  last_ = {now_us, waiting, grows ? last_->growing_since_us : now_us};
 }
 
 void BacklogTrend::Fill(int64_t now_us, QueueBacklog* backlog) const {

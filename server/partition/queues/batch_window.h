@@ -44,6 +44,7 @@ class BatchWindow {
   std::optional<Extent> Find(int64_t offset) const;
   /// Accounts for the memory of a batch that was unpacked.
   void Count(size_t bytes);
+  OffsetRange covered() const { return covered_; }
   bool empty() const { return covered_.empty(); }
   const std::vector<std::shared_ptr<KeptBatch>>& batches() const { return batches_; }
 

@@ -136,8 +136,28 @@ int64_t DeliveryTable::start_offset() const {
   return runs_.empty() ? next_ : runs_.runs().begin()->first;
 }
 
+int64_t DeliveryTable::FirstUnfinishedFrom(int64_t offset) const {
+  const Run* run = runs_.FirstFrom(offset);
+  return run == nullptr ? INT64_MAX : std::max(offset, run->offsets.first);
+}
+
+std::optional<RecordState> DeliveryTable::StateOf(int64_t offset) const {
+  const Run* run = runs_.FirstFrom(offset);
+  if (run == nullptr || run->offsets.first > offset) return std::nullopt;
+  return run->value.state;
+}
+
+std::vector<OffsetRange> DeliveryTable::Locked() const {
+  std::vector<OffsetRange> locked;
+  for (const auto& [until, first] : Of(RecordState::kAcquired).order) {
+    locked.push_back(runs_.runs().at(first).offsets);
+  }
+  return locked;
+}
+
 DeliveryTable::Oldest DeliveryTable::OldestDue() const {
-  Oldest oldest{next_, std::nullopt};
+  const Run* held = First(RecordState::kBehindKey);
+  Oldest oldest{held == nullptr ? next_ : held->offsets.first, std::nullopt};
   for (const RecordState state : {RecordState::kAvailable, RecordState::kAcquired}) {
     for (const auto& [order, first] : Of(state).order) {
       if (const int64_t due_ms = runs_.runs().at(first).value.fell_due_ms; due_ms > 0) {
@@ -183,6 +203,22 @@ void DeliveryTable::Delay(OffsetRange offsets, int64_t due_ms) {
 void DeliveryTable::Skip(OffsetRange offsets) {
   next_ = std::max(next_, offsets.end);
   Finish(offsets, Change::Kind::kSkip);
+}
+
+void DeliveryTable::Hold(OffsetRange offsets) {
+  ChangeState(offsets, RecordState::kAvailable, RecordState::kBehindKey);
+  runs_.Put({next_, offsets.end}, {.state = RecordState::kBehindKey});
+  next_ = std::max(next_, offsets.end);
+}
+
+void DeliveryTable::Release(OffsetRange offsets) {
+  ChangeState(offsets, RecordState::kBehindKey, RecordState::kAvailable);
+}
+
+void DeliveryTable::ChangeState(OffsetRange offsets, RecordState from, RecordState to) {
+  for (Run& run : runs_.Within(offsets)) {
+    if (std::exchange(run.value.state, to) == from) runs_.Put(run.offsets, std::move(run.value));
+  }
 }
 
 void DeliveryTable::MakeDueAvailable(int64_t date_ms, ClockReading now) {
@@ -285,6 +321,9 @@ std::vector<HandedLock> DeliveryTable::LocksToHandOver(int64_t now_us) const {
 
 void DeliveryTable::Inherit(const std::vector<HandedLock>& locks, int64_t since_us) {
   for (const HandedLock& lock : locks) {
+    // The applied state has forgotten a record that was trimmed, but its job is still running.
+    const OffsetRange trimmed = lock.offsets.Within({0, log_start_offset_});
+    if (runs_.Within(trimmed).empty()) runs_.Put(trimmed, {});
     for (Run run : runs_.Within(lock.offsets)) {
       // A record that fell due is still delayed in the log.
       if (run.value.state == RecordState::kArchiving) continue;
@@ -342,7 +381,7 @@ void DeliveryTable::Trim(int64_t log_start_offset) {
   next_ = std::max(next_, log_start_offset);
   for (const Run& run : runs_.Within({before, log_start_offset})) {
     const RecordState state = run.value.state;
-    if (state == RecordState::kAvailable || state == RecordState::kDelayed)
+    if (state != RecordState::kAcquired && state != RecordState::kArchiving)
       runs_.Erase(run.offsets);
   }
 }

@@ -24,7 +24,8 @@
 
 namespace jangada::server::queues {
 
-enum class RecordState : uint8_t { kAvailable, kDelayed, kAcquired, kArchiving };
+/// kBehindKey: it would be available, but KeyOrder holds it. The log does not tell the two apart.
+enum class RecordState : uint8_t { kAvailable, kDelayed, kAcquired, kArchiving, kBehindKey };
 
 struct ClockReading {
   int64_t us = 0;       // monotonic, for locks
@@ -52,12 +53,12 @@ class DeliveryTable {
       std::set<std::pair<int64_t, int64_t>> order;
       int64_t records = 0;
     };
-    std::array<OfState, 4> states;
+    std::array<OfState, 5> states;
     void Add(OffsetRange range, const InFlightState& in_flight);
     void Remove(OffsetRange range, const InFlightState& in_flight);
   };
   using Run = RangeMap<InFlightState, Index>::Run;
-  /// Of the records that are available, acquired or new.
+  /// Of the records that are available, behind their keys, acquired or new.
   struct Oldest {
     int64_t undelayed_offset = 0;        // the first of those that had no delay
     std::optional<int64_t> fell_due_ms;  // the earliest of the others
@@ -89,6 +90,11 @@ class DeliveryTable {
   int64_t suspects_wait_until_us() const { return suspects_wait_until_us_; }
   /// The first offset that is not finished.
   int64_t start_offset() const;
+  /// INT64_MAX: there is none below next().
+  int64_t FirstUnfinishedFrom(int64_t offset) const;
+  /// nullopt: it is finished or new.
+  std::optional<RecordState> StateOf(int64_t offset) const;
+  std::vector<OffsetRange> Locked() const;
   /// It visits all available and acquired runs.
   Oldest OldestDue() const;
   std::vector<Run> Within(OffsetRange range) const { return runs_.Within(range); }
@@ -100,6 +106,10 @@ class DeliveryTable {
             int64_t now_us);
   void Delay(OffsetRange offsets, int64_t due_ms);
   void Skip(OffsetRange offsets);
+  /// Those that are available, or new from next() on, are behind their keys now.
+  void Hold(OffsetRange offsets);
+  /// Those that are behind their keys are available now.
+  void Release(OffsetRange offsets);
 
   /// Appends the offsets that the member does not hold to `not_held`. A renewal with a delay
   /// shortens the lock to that time: the node of a gRPC worker sends it when it has lost touch with
@@ -133,6 +143,7 @@ class DeliveryTable {
   const Index::OfState& Of(RecordState state) const {
     return runs_.index().states.at(static_cast<size_t>(state));
   }
+  void ChangeState(OffsetRange offsets, RecordState from, RecordState to);
   void AcknowledgeHeld(Run held, const Acknowledgement& acknowledgement, ClockReading now);
   void Return(const Run& held, int64_t delay_ms, ClockReading now);
   void Renew(Run held, std::optional<int64_t> within_ms, int64_t now_us);

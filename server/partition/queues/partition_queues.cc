@@ -42,6 +42,9 @@ void PartitionQueues::OnLeadershipLost() {
 }
 
 void PartitionQueues::OnSettled(const SettleQueue& command) {
+  for (const auto& [name, leader] : leaders_) {
+    if (leader->id() == command.id) leader->OnCommitted(command);
+  }
   handovers_.erase(command.id);
   if (command.locks.empty() || !core_.state().queues().all().contains(command.id)) return;
   handovers_[command.id] = {command.locks, core_.executor().NowUs()};

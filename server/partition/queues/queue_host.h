@@ -53,6 +53,8 @@ class QueueHost {
   virtual ~QueueHost() = default;
 
   virtual ClusterMetadataPtr metadata() const = 0;
+  /// Whether metadata() holds all that the cluster had decided before this node started.
+  virtual bool IsMetadataCurrent() const = 0;
   /// Afterwards metadata() holds all that the cluster had decided before the call.
   virtual void AwaitCurrentMetadata(GroupId from, Callback<Status> done) = 0;
   virtual void AllocateProducerId(GroupId from, Callback<Result<int64_t>> done) = 0;

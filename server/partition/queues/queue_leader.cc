@@ -22,6 +22,7 @@ constexpr int64_t kPollAgainUs = 1'000'000;
 QueueLeader::QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t id,
                          const QueueInfo& queue, const RunBudget& partition_runs)
     : core_(partition, std::move(read), id, queue, partition_runs, [this] { SchedulePoll(); }) {
+  RestartOrder();
   SchedulePoll();
 }
 
@@ -35,9 +36,29 @@ void QueueLeader::Update(const QueueInfo& queue) {
   core_.letter_writer = queue.letter_writer;
   if (config == core_.config) return;
   if (core_.config.heeds_deliver_at && !config.heeds_deliver_at) core_.table.IgnoreDueDates();
+  const bool changes_lines = core_.config.heeds_deliver_at != config.heeds_deliver_at;
   core_.config = config;
   acquirer_.DropBatches();
+  if (changes_lines || order_.has_value() != MustKeepOrder()) RestartOrder();
   SchedulePoll();
+}
+
+void QueueLeader::Inherit(const std::vector<HandedLock>& locks, int64_t since_us) {
+  core_.table.Inherit(locks, since_us);
+  RestartOrder();
+}
+
+/// A node that has just started has the settings of its last checkpoint, which may lack the order.
+bool QueueLeader::MustKeepOrder() const {
+  return core_.config.keeps_key_order || !core_.host().IsMetadataCurrent();
+}
+
+void QueueLeader::RestartOrder() {
+  if (order_) core_.table.Release({0, INT64_MAX});
+  order_.reset();
+  if (!MustKeepOrder()) return;
+  acquirer_.DropBatches();  // their keys are not hashed
+  order_.emplace(core_, journal_);
 }
 
 void QueueLeader::HandOver() {
@@ -122,6 +143,7 @@ QueueBacklog QueueLeader::Backlog() {
   report_stall(QueueStallReason::kDeadLetters, dead_letter_writer_.stall_reason());
   report_stall(QueueStallReason::kDamaged, acquirer_.damage());
   report_stall(QueueStallReason::kBucket, acquirer_.fallback().stall_reason());
+  if (order_) order_->ReportStall(&backlog);
   return backlog;
 }
 
@@ -140,6 +162,8 @@ void QueueLeader::SchedulePoll() {
 void QueueLeader::Poll() {
   const int64_t now_us = core_.executor().NowUs();
   CatchUpWithTime();
+  if (order_ && !MustKeepOrder()) RestartOrder();
+  if (order_) order_->Poll();
   dead_letter_writer_.Poll();
   journal_.Write();
   backlog_.Update();
@@ -205,7 +229,10 @@ void QueueLeader::ArmTimer(int64_t now_us) {
   if (!watchers_.empty() && core_.table.suspects_wait_until_us() > now_us) {
     at_us = std::min(at_us, core_.table.suspects_wait_until_us());
   }
-  if (!watchers_.empty() && acquirer_.IsFull()) at_us = std::min(at_us, now_us + kPollAgainUs);
+  const bool awaits_settings = order_ && !core_.config.keeps_key_order;
+  if (!watchers_.empty() && (awaits_settings || acquirer_.IsFull())) {
+    at_us = std::min(at_us, now_us + kPollAgainUs);
+  }
   if (at_us == INT64_MAX || (timer_.is_pending() && timer_at_us_ <= at_us)) return;
   timer_at_us_ = at_us;
   timer_.Start(std::max<int64_t>(at_us - now_us, 1), [this] { Poll(); });

@@ -1,11 +1,12 @@
 // QueueLeader: serves one queue in one partition, while this replica leads. Its parts share a
 // QueueCore: the Acquirer acquires records for workers, the SettleJournal logs their settlements,
-// the DeadLetterWriter writes dead letters, and the Redriver lists, redrives and discards dead
-// records. No timer runs while the queue is idle. On the partition's shard; a `done` must not
-// destroy it.
+// the DeadLetterWriter writes dead letters, the Redriver lists, redrives and discards dead records,
+// and the KeyOrder holds records behind their keys. No timer runs while the queue is idle. On the
+// partition's shard; a `done` must not destroy it.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/busy_mark.h"
@@ -33,8 +34,10 @@ class QueueLeader {
   /// Passes the locks of gRPC workers on to the partition's next leader.
   void HandOver();
   /// REQUIRES: it has served no call yet.
-  void Inherit(const std::vector<HandedLock>& locks, int64_t since_us) {
-    core_.table.Inherit(locks, since_us);
+  void Inherit(const std::vector<HandedLock>& locks, int64_t since_us);
+  /// One of its commands was applied.
+  void OnCommitted(const SettleQueue& command) {
+    if (order_) order_->OnCommitted(command);
   }
   /// Records were appended to the log, or its start was trimmed.
   void OnLogChanged();
@@ -48,6 +51,8 @@ class QueueLeader {
   QueueBacklog Backlog();
 
  private:
+  bool MustKeepOrder() const;
+  void RestartOrder();
   void SchedulePoll();
   void Poll();
   void CatchUpWithTime();
@@ -57,9 +62,10 @@ class QueueLeader {
 
   QueueCore core_;
   SettleJournal journal_{core_};
-  Acquirer acquirer_{core_, journal_};
+  std::optional<KeyOrder> order_;
+  Acquirer acquirer_{core_, journal_, order_};
   DeadLetterWriter dead_letter_writer_{core_, journal_};
-  Redriver redriver_{core_, journal_, acquirer_};
+  Redriver redriver_{core_, journal_, acquirer_, order_};
   BacklogTracker backlog_{core_};
   BacklogTrend trend_{core_.applied()};
   LongestDelay longest_delay_{core_};

@@ -164,7 +164,10 @@ void Redriver::Reopen(OffsetRange offsets, bool are_gone) {
   next_ = offsets.end;
   core_.table.Reopen(offsets);
   (are_gone ? outcome_.gone : outcome_.redriven) += offsets.size();
-  if (!are_gone) return;
+  if (!are_gone) {
+    if (order_) order_->OnRedriven(offsets);
+    return;
+  }
   core_.table.Skip(offsets);
   std::vector<OffsetRange>& named = outcome_.gone_offsets;
   if (!named.empty() && named.back().end == offsets.first) {

@@ -15,8 +15,13 @@ namespace jangada::server::queues {
 
 class Redriver {
  public:
-  Redriver(QueueCore& core, SettleJournal& journal, const Acquirer& acquirer)
-      : core_(core), journal_(journal), acquirer_(acquirer), window_(core.memory()) {}
+  Redriver(QueueCore& core, SettleJournal& journal, const Acquirer& acquirer,
+           std::optional<KeyOrder>& order)
+      : core_(core),
+        journal_(journal),
+        acquirer_(acquirer),
+        order_(order),
+        window_(core.memory()) {}
   ~Redriver();
   Redriver(const Redriver&) = delete;
   Redriver& operator=(const Redriver&) = delete;
@@ -44,6 +49,7 @@ class Redriver {
   QueueCore& core_;
   SettleJournal& journal_;
   const Acquirer& acquirer_;
+  std::optional<KeyOrder>& order_;
   BatchWindow window_;
 
   BusyMark busy_;

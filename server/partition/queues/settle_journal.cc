@@ -23,6 +23,17 @@ void SettleJournal::Await(Callback<Status> done) {
   core_.on_change();
 }
 
+/// A command that commits confirms the leader too.
+void SettleJournal::AwaitDeliverable(Callback<Status> done) {
+  if (passed_fences_ == fences_) return core_.partition.replica().ReadBarrier(std::move(done));
+  Amend();
+  Await([pass = core_.lifetime().Guard([this, fences = fences_] { passed_fences_ = fences; }),
+         done = std::move(done)](const Status& committed) mutable {
+    if (committed.ok()) pass();
+    done(committed);
+  });
+}
+
 void SettleJournal::Write() {
   if (!has_unwritten_changes() || retry_timer_.is_pending()) return;
   if (under_way_ < kMostCommandsUnderWay) Propose();

@@ -27,6 +27,10 @@ class SettleJournal {
   /// `done` runs once the decisions that are not written yet are committed; at once if there are
   /// none. kNotLeader: they are not in the log. kTimeout, kShuttingDown: they may be.
   void Await(Callback<Status> done);
+  /// No further record leaves the leader until all decisions so far are committed.
+  void Fence() { ++fences_; }
+  /// `done` runs once a majority has confirmed that this replica leads, and no fence stands.
+  void AwaitDeliverable(Callback<Status> done);
   /// Proposes the next command. Called at the end of a turn.
   void Write();
   /// Proposes all decisions at once, with these locks. Later ones are written, and their callers
@@ -47,6 +51,8 @@ class SettleJournal {
   std::vector<Callback<Status>> waiting_;  // for `next_`
   int under_way_ = 0;
   int refusals_ = 0;  // in a row
+  uint64_t fences_ = 0;
+  uint64_t passed_fences_ = 0;
   Timer retry_timer_{core_.executor()};
 };
 

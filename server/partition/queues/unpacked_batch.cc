@@ -1,6 +1,7 @@
 #include "server/partition/queues/unpacked_batch.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -17,7 +18,7 @@ constexpr size_t kMostKeptExpandedBytes = 4 << 20;
 
 }  // namespace
 
-Result<UnpackedBatch> UnpackedBatch::Of(const FetchedBatch& batch) {
+Result<UnpackedBatch> UnpackedBatch::Of(const FetchedBatch& batch, bool hashes_keys) {
   const std::string_view stored = batch.bytes.view();
   TRY_ASSIGN(const storage::BatchHeader header, storage::ReadBatchHeader(stored));
   std::string buffer;
@@ -33,6 +34,9 @@ Result<UnpackedBatch> UnpackedBatch::Of(const FetchedBatch& batch) {
     if (const int64_t due_ms = DueDateOf(*record); due_ms > 0) {
       unpacked.delayed_.push_back({batch.base_offset + record->offset_delta, due_ms});
     }
+    if (!hashes_keys) continue;
+    std::optional<KeyHash>& key = unpacked.keys_.emplace_back();
+    if (record->key) key = std::hash<std::string_view>()(*record->key);
   }
   unpacked.was_compressed_ = header.compression() != Compression::kNone;
   if (!unpacked.was_compressed_) {
@@ -69,6 +73,11 @@ std::optional<UnpackedBatch::Delayed> UnpackedBatch::FirstDelayed(OffsetRange ra
   return std::nullopt;
 }
 
+std::optional<KeyHash> UnpackedBatch::OrderKey(int64_t offset, bool heeds_due_dates) const {
+  if (heeds_due_dates && FirstDelayed({offset, offset + 1}, 0)) return std::nullopt;
+  return keys_.at(static_cast<size_t>(From(offset) - places_.begin()));
+}
+
 std::string_view UnpackedBatch::RecordsOf(OffsetRange range) const {
   const auto begin_of = [this](int64_t offset) {
     const auto place = From(offset);
@@ -101,7 +110,7 @@ Bytes UnpackedBatch::Slice(const FetchedBatch& batch, std::span<const OffsetRang
 
 size_t UnpackedBatch::memory_bytes() const {
   return (was_compressed_ ? records_.size() : 0) + places_.size() * sizeof(Place) +
-         delayed_.size() * sizeof(Delayed);
+         delayed_.size() * sizeof(Delayed) + keys_.size() * sizeof(std::optional<KeyHash>);
 }
 
 }  // namespace jangada::server::queues

@@ -1,5 +1,5 @@
-// UnpackedBatch: where the records of one stored batch lie, and when they are due. A queue unpacks
-// a batch once, however many workers share it. Plain values; any thread.
+// UnpackedBatch: where the records of one stored batch lie, when they are due, and their keys. A
+// queue unpacks a batch once, however many workers share it. Plain values; any thread.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "server/partition/queues/key_lines.h"
 #include "server/partition/queues/requests.h"
 
 namespace jangada::server::queues {
@@ -20,7 +21,7 @@ class UnpackedBatch {
   };
 
   /// The cost grows with the uncompressed size of the batch.
-  static Result<UnpackedBatch> Of(const FetchedBatch& batch);
+  static Result<UnpackedBatch> Of(const FetchedBatch& batch, bool hashes_keys = false);
 
   /// The first offsets of `range` that all have a record; empty if the first has none.
   OffsetRange Filled(OffsetRange range) const;
@@ -28,6 +29,9 @@ class UnpackedBatch {
   OffsetRange Hole(OffsetRange range) const;
   /// The first record in `range` that is due after the date.
   std::optional<Delayed> FirstDelayed(OffsetRange range, int64_t date_ms) const;
+  /// nullopt: the record stands outside the order, since it has no key or has a due date.
+  /// REQUIRES: the offset has a record, and the keys were hashed.
+  std::optional<KeyHash> OrderKey(int64_t offset, bool heeds_due_dates) const;
 
   /// The size of the records in `range`; nullopt: the batch expands too far to be kept unpacked.
   std::optional<size_t> BytesOf(OffsetRange range) const;
@@ -52,6 +56,7 @@ class UnpackedBatch {
   bool was_compressed_ = false;
   Places places_;
   std::vector<Delayed> delayed_;
+  std::vector<std::optional<KeyHash>> keys_;  // one for each place, or none
 };
 
 }  // namespace jangada::server::queues

@@ -18,6 +18,7 @@ class QueueSurroundings::Host final : public server::queues::QueueHost {
   ClusterMetadataPtr metadata() const override {
     return all_.stale.contains(node_) ? all_.stale.at(node_) : all_.metadata;
   }
+  bool IsMetadataCurrent() const override { return !all_.stale.contains(node_); }
   void AwaitCurrentMetadata(GroupId, Callback<Status> done) override {
     Later([this, done = std::move(done)]() mutable {
       all_.stale.erase(node_);
