@@ -7,7 +7,7 @@ jangada_library(jangada_sim
   SOURCES absences.cc cluster.cc committed_reader.cc committed_reads.cc compacted_log.cc compaction_watch.cc compaction_workload.cc
     consumer.cc dead_nodes.cc disk.cc family_handles.cc disk_replacement.cc disk_segments.cc driver.cc executor.cc ghost_machines.cc
     group_member.cc group_member_commits.cc group_member_consumer.cc group_member_reads.cc group_watch.cc group_workload.cc growth.cc
-    job_feeder.cc job_worker.cc kafka_probe.cc keyed_reader.cc keyed_writer.cc last_copy_run.cc last_copy_writer.cc lasting_faults.cc
+    job_feeder.cc job_worker.cc kafka_probe.cc key_order_watch.cc keyed_reader.cc keyed_writer.cc last_copy_run.cc last_copy_writer.cc lasting_faults.cc
     leader_prober.cc machines.cc metadata_client.cc mirror_workload.cc needless_checkpoints.cc nemesis.cc network.cc
     node.cc node_dialing.cc node_network.cc offset_race.cc operators.cc original_entries.cc
     outage.cc outage_plan.cc outage_victims.cc overload_run.cc partition_producer.cc partition_producer_kafka.cc

@@ -51,6 +51,7 @@ void JobFeeder::Configure() {
                   {"errors.deadletterqueue.copy.record.enable", "true"},
                   {"share.deliver.at.enable", "true"},
                   {"share.delivery.count.limit", std::to_string(plan_.delivery_limit)},
+                  {server::kKeyOrderKey, plan_.keys > 0 ? "true" : "false"},
                   {"share.partition.max.record.locks", std::to_string(plan_.max_locks)},
                   {"share.record.lock.duration.ms", std::to_string(kSimLockMs)},
                   {"share.retry.backoff.ms", std::to_string(plan_.backoff_ms)}}};
@@ -117,6 +118,9 @@ Bytes JobFeeder::MakeBatch(int32_t partition) {
   for (uint64_t left = random_.Between(2, 10); left > 0; --left) {
     storage::Record job{.timestamp_ms = context_.NowMs()};
     job.value = std::to_string(context_.recorder.NewValue());
+    if (plan_.keys > 0 && random_.Chance(7, 8)) {
+      job.key = std::to_string(random_.Below(static_cast<uint64_t>(plan_.keys)));
+    }
     const bool is_first = builder.count() == 0 && !ends_.contains(partition);
     if (is_first || random_.Chance(1, 4)) {
       const int64_t delay_ms = is_first ? kFarDelayMs : static_cast<int64_t>(random_.Below(8'000));

@@ -328,7 +328,7 @@ int Main(int argc, char** argv) {
   std::vector<std::string> themes(kThemeNames.begin(), kThemeNames.end());
   themes.insert(themes.end(), {kTransactionWorlds, kCompactionWorlds, kQueueWorlds, kBucketWorlds,
                                kMirrorWorlds, kChainWorlds, kConsumerProtocolWorlds, kOutageWorlds,
-                               kRackWorlds, kOverloadWorlds});
+                               kRackWorlds, kOverloadWorlds, kKeyOrderWorlds});
   app.add_option("--list-theme", arguments.listed_theme,
                  "with --seeds: run nothing, print so many seeds whose worlds have this theme")
       ->check(CLI::IsMember(themes).description(""))

@@ -69,7 +69,15 @@ void QueueProgress::OnEmptyAnswer(int32_t partition, int64_t log_start_offset) {
   if (std::cmp_greater_equal(most_locked, context_.swarm.queues.max_locks)) return;
   if (context_.swarm.bucket.is_on && !calm_ms_) return;
   context_.reached.Count(Rare::kFreeWorkerJudged);
+  // The lock of a trimmed job may have any key.
+  const bool holds_all = context_.swarm.queues.keys > 0 && !jobs.locked_us.empty() &&
+                         jobs.locked_us.begin()->first < log_start_offset;
+  const std::set<int64_t> behind_keys = order_.BehindKeys(partition);
   for (auto& [offset, job] : jobs.ready) {
+    if (holds_all || behind_keys.contains(offset)) {
+      job.passed = 0;
+      continue;
+    }
     if (job.due_ms > 0 &&
         (!calm_ms_ || std::max(job.due_ms, *calm_ms_ + job.delay_ms) > context_.NowMs()))
       continue;

@@ -1,7 +1,7 @@
-// QueueProgress: the rule that one job holds up no other. A job is *ready* once it is due and no
-// worker holds it. A partition's leader that answers a worker with nothing leaves that worker free,
-// and may not keep doing so beside a ready job for kLongestWaitUs, unless workers hold all the
-// locks that the queue allows. One thread.
+// QueueProgress: the rule that one job holds up no other. A job is *ready* once it is due, its key
+// is free and no worker holds it. A partition's leader that answers a worker with nothing leaves
+// that worker free, and may not keep doing so beside a ready job for kLongestWaitUs, unless workers
+// hold all the locks that the queue allows. One thread.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 
 #include "server/cluster/queue_view.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/key_order_watch.h"
 
 namespace jangada::sim {
 
@@ -18,7 +19,8 @@ class QueueProgress {
  public:
   static constexpr int64_t kLongestWaitUs = 3'000'000;
 
-  explicit QueueProgress(ClientContext& context) : context_(context) {}
+  QueueProgress(ClientContext& context, const KeyOrderWatch& order)
+      : context_(context), order_(order) {}
 
   /// All is mended. Until then the nodes may lack an agreed date, and the bucket may be away.
   void Calm() { calm_ms_ = context_.NowMs(); }
@@ -59,6 +61,7 @@ class QueueProgress {
   };
 
   ClientContext& context_;
+  const KeyOrderWatch& order_;
   std::map<int32_t, Partition> partitions_;
   std::optional<int64_t> calm_ms_;
 };

@@ -34,7 +34,8 @@ bool Follows(QueueWatch::Arrival call, const std::optional<QueueWatch::Arrival>&
 
 }  // namespace
 
-QueueWatch::QueueWatch(ClientContext& context) : context_(context) {
+QueueWatch::QueueWatch(ClientContext& context, Cluster& cluster)
+    : context_(context), order_(context, cluster) {
   const std::vector<Fault>& faults = context.swarm.faults;
   if (std::ranges::find(faults, FaultKind::kWallJump, &Fault::kind) != faults.end()) {
     slack_ms_ = kSlackOfWrongClockMs;
@@ -51,6 +52,7 @@ void QueueWatch::OnWritten(const server::TopicPartition& where,
                            const std::vector<storage::Record>& jobs) {
   for (const storage::Record& job : jobs) {
     const int64_t due_ms = NumberInHeader(job, server::kDeliverAtHeader);
+    order_.Learn(where.partition, job);
     progress_.OnWritten(where.partition, job.offset, due_ms > 0 ? due_ms + slack_ms_ : 0);
   }
 }
@@ -66,6 +68,8 @@ void QueueWatch::OnAcquired(const server::TopicPartition& where, Arrival arrival
     auto decoded = storage::DecodeRecords(batch.bytes.view(), batch.base_offset).value();
     for (storage::Record& record : decoded) records[record.offset] = std::move(record);
   }
+  for (const auto& [offset, record] : records) order_.Learn(where.partition, record);
+  std::vector<int64_t> offsets;
   for (const server::AcquiredRange& range : acquired.ranges) {
     if (range.delivery_count > context_.swarm.queues.delivery_limit) {
       Fail("delivery-limit", where, range.offsets.first, "is delivered too often");
@@ -74,8 +78,10 @@ void QueueWatch::OnAcquired(const server::TopicPartition& where, Arrival arrival
       const auto record = records.find(offset);
       if (record == records.end()) return Fail("job-missing", where, offset, "is in no batch");
       OnDelivery(where, arrival, record->second);
+      offsets.push_back(offset);
     }
   }
+  order_.OnDelivered(where.partition, offsets, arrival.at_us);
 }
 
 void QueueWatch::OnDelivery(const server::TopicPartition& where, Arrival arrival,
@@ -124,6 +130,7 @@ void QueueWatch::OnAcknowledged(const server::AcknowledgeRecords& request, Arriv
       }
       if (one.type != server::AcknowledgeType::kAccept) continue;
       if (job.accepted) Fail("accepted-twice", request.worker.where, offset, "is accepted twice");
+      order_.OnAccepted(request.worker.where.partition, offset, arrival.at_us);
       job.accepted = answered;
       ++acceptances_;
     }
@@ -147,6 +154,7 @@ void QueueWatch::NoteProgress(int32_t partition, int64_t offset,
 
 void QueueWatch::OnRedriving() {
   ++redrives_;
+  order_.OnRedriving();
   for (auto& [partition, jobs] : jobs_) {
     for (auto& [offset, job] : jobs) job.released.reset();
   }

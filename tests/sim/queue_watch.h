@@ -30,7 +30,7 @@ class QueueWatch {
   /// What workers make of a job, by its value.
   enum class Kind : uint8_t { kOrdinary, kAlwaysFails, kLong };
 
-  explicit QueueWatch(ClientContext& context);
+  QueueWatch(ClientContext& context, Cluster& cluster);
 
   QueueProgress& progress() { return progress_; }
   void OnWritten(const server::TopicPartition& where, const std::vector<storage::Record>& jobs);
@@ -70,7 +70,8 @@ class QueueWatch {
             const std::string& what);
 
   ClientContext& context_;
-  QueueProgress progress_{context_};
+  KeyOrderWatch order_;
+  QueueProgress progress_{context_, order_};
   int64_t slack_ms_ = 0;  // by which a job may be early
   std::map<int32_t, std::map<int64_t, Job>> jobs_;
   uint64_t acceptances_ = 0;

@@ -21,7 +21,7 @@ QueueWorkload::QueueWorkload(ClientContext& context, Cluster& cluster)
       plan_(context.swarm.queues),
       random_(context.world.Stream(0x6a6f6273)),
       routes_(context, Random(random_.Next())),
-      watch_(context),
+      watch_(context, cluster),
       feeder_(context, cluster, watch_, Random(random_.Next())),
       remade_(context, cluster, Random(random_.Next())) {}
 

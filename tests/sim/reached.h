@@ -121,6 +121,7 @@ enum class Rare : uint8_t {
   kQueuePartitionAdded,
   kQueueTopicRemade,
   kFreeWorkerJudged,
+  kJobFollowedItsKey,
   // mirrors, and appends at an expected offset
   kImportAccepted,
   kRaceDecided,
@@ -283,6 +284,7 @@ inline constexpr std::array<const char*, static_cast<size_t>(Rare::kCount)> kRar
     "partitions added to a queue's topic",
     "topics of a queue that were created again",
     "free workers, judged for ready jobs",
+    "jobs delivered after an earlier one of their key",
     "imports into a mirror",
     "races for an offset",
     "those whose winner learned it by a retry",

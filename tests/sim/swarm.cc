@@ -392,7 +392,8 @@ void ChooseQueue(Random random, Swarm* swarm) {
       .grows = random.Chance(1, 2),
       .trims = random.Chance(1, 4),
       .redrives = random.Chance(1, 4),
-      .remakes = random.Chance(1, 2)};
+      .remakes = random.Chance(1, 2),
+      .keys = random.Chance(1, 2) ? LogUniform(random, 8, 200) : 0};
   // A run has only so many events.
   swarm->think_us = std::max(swarm->think_us, 50 * kMs);
   int64_t& timeout_us = swarm->transactions.call_timeout_us;

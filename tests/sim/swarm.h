@@ -81,6 +81,7 @@ inline constexpr std::array<const char*, static_cast<size_t>(Theme::kCount)> kTh
 inline constexpr const char* kTransactionWorlds = "transactions";
 inline constexpr const char* kCompactionWorlds = "compaction";
 inline constexpr const char* kQueueWorlds = "queues";
+inline constexpr const char* kKeyOrderWorlds = "key-order";
 inline constexpr const char* kBucketWorlds = "bucket";
 inline constexpr const char* kMirrorWorlds = "mirror";
 inline constexpr const char* kChainWorlds = "chain";
@@ -178,6 +179,8 @@ struct QueuePlan {
   bool trims = false;
   bool redrives = false;
   bool remakes = false;  // see RemadeJobs
+
+  int64_t keys = 0;  // of its jobs; with any, the queue keeps each key's order
 
   bool IsOn() const { return !topics.empty(); }
   const TopicPlan& jobs() const { return topics.front(); }

@@ -48,6 +48,7 @@ bool Swarm::HasTheme(const std::string& name) const {
   if (name == kTransactionWorlds) return transactions.IsOn();
   if (name == kCompactionWorlds) return compaction.IsOn();
   if (name == kQueueWorlds) return queues.IsOn();
+  if (name == kKeyOrderWorlds) return queues.keys > 0;
   if (name == kBucketWorlds) return bucket.is_on;
   if (name == kMirrorWorlds) return mirrors;
   if (name == kOutageWorlds) return outage.is_on;
@@ -114,6 +115,7 @@ std::string Swarm::Describe() const {
            std::to_string(queues.max_locks) + " locks, " + std::to_string(queues.delivery_limit) +
            " deliveries" + (queues.grows ? ", grows" : "") + (queues.trims ? ", trims" : "") +
            (queues.redrives ? ", redrives" : "") + (queues.remakes ? ", remakes a topic" : "") +
+           (queues.keys > 0 ? ", the order of " + std::to_string(queues.keys) + " keys" : "") +
            "\n";
   }
   if (outage.is_on) {
