@@ -17,6 +17,7 @@
 #   scripts/measure.sh throughput                  MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
 #   scripts/measure.sh compaction [--against-kafka]  time, CPU and memory of a pass over 10 million updates
+#   scripts/measure.sh key-order                   a queue's jobs a second with order by key and without
 #   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
 #   scripts/measure.sh bucket                      against MinIO: the nodes' extra CPU a GB for uploads, latency beside a
 #                                                  backlog, reads beside a plain download, memory, and a restore
@@ -37,16 +38,17 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | start | dev | steadiness | rolling) ;;
+  failover | start | dev | steadiness | rolling | key-order) ;;
   partitions | nodes | throughput | compaction | tls | bucket | page-cache | mirror | burden | cores | memory) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
 [[ "$what" != tls ]] || what=tls_cost
-[[ "$what" != page-cache ]] || what=page_cache
+what="${what//-/_}"
 programs=(jangada jangada-server)
 case "$what" in steadiness | rolling | bucket | page_cache | mirror) programs+=(kafka_load) ;; esac
+[[ "$what" != key_order ]] || programs+=(worker_load)
 [[ "$what" != cores ]] || programs+=(pretended_machine slow_sync)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
 exec python3 "$ROOT/tests/bench/$what.py" "$@"

@@ -15,6 +15,9 @@ target_link_libraries(slow_link PRIVATE jangada_options Threads::Threads)
 add_library(slow_sync SHARED EXCLUDE_FROM_ALL slow_sync.cc)
 set_target_properties(slow_sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 target_link_libraries(slow_sync PRIVATE jangada_options)
+# For scripts/measure.sh key-order.
+add_executable(worker_load EXCLUDE_FROM_ALL worker_load.cc)
+target_link_libraries(worker_load PRIVATE jangada_options jangada_client CLI11::CLI11)
 # For scripts/measure.sh cores.
 add_library(pretended_machine SHARED EXCLUDE_FROM_ALL pretended_machine.cc)
 set_target_properties(pretended_machine PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -11,10 +11,13 @@
     served PARTITION 0 SECOND   a second queue of the topic, whose worker accepts all at once, has got a job from there
     skipped 0 OFFSET        a topic was created again, and its queue finished this job without a worker seeing it
     remade 0 0              all jobs of such a topic were seen
+    ordered-sent JOB SECOND     for a third queue of the topic, which keeps each key's order
+    ordered-got JOB DELIVERY SECOND, and ordered-accepting and ordered-accepted with the same words
     finished
 
 Workers always have room. So a job that is ready must come within LONGEST_WAIT of the seconds in which its partition
-served the second queue: whatever holds it up for longer is no fault of the machines, but another job.
+served the second queue: whatever holds it up for longer is no fault of the machines, but another job. In the ordered
+queue, a job is ready once it is sent and the one before it of its key is accepted.
 
 Standard library only.
 """
@@ -24,8 +27,12 @@ import collections
 import pathlib
 from collections.abc import Iterable, Iterator, Sequence
 
+from tests.fixture import key_order
+
 JOBS, LETTERS = TOPICS = ("chaos-jobs", "chaos-letters")
 LONGEST_DELAY_MS = 20_000
+DATED_EVERY, STUCK_EVERY, KEYS = 5, 199, 97  # by the jobs' numbers
+STUCK_KEY = "stuck"
 # Seconds. A delivery that is lost on its way costs a lock of 10 s, and that can happen twice in a row.
 LONGEST_WAIT = 25
 SLACK_MS = 2_000  # with a wrong clock on one node
@@ -33,6 +40,10 @@ WRONG_DATES = "wrong-dates.txt"  # beside the history: from when to when most no
 
 Job = tuple[int, int]
 Events = dict[str, list[tuple[Job, list[int]]]]  # by kind
+
+
+def key_of(number: int) -> str:
+    return STUCK_KEY if number % STUCK_EVERY == 0 else str(number % KEYS)
 
 
 def waits(events: Events) -> Iterator[tuple[Job, int]]:
@@ -55,7 +66,22 @@ def parse(lines: Iterable[str]) -> Events:
     return events
 
 
-def findings(lines: Iterable[str], wrong_dates: Sequence[tuple[int, int]] = ()) -> Iterator[tuple[str, Job | None]]:
+def order_findings(lines: Sequence[str], events: Events) -> Iterator[tuple[str, Job]]:
+    keys = {job: key_of(number) for job, (number,) in events["stored"] if number % DATED_EVERY != 0}
+    journal = [key_order.Event(words[2], kind.removeprefix("ordered-"), (int(words[0]), int(words[1])))
+               for kind, *words in map(str.split, lines) if kind.startswith("ordered-")]
+    yield from (("overtook its key", job) for job in key_order.overtakers(keys, journal))
+    accepting = dict(events["ordered-accepting"])
+    yield from (("lost ordered job", job) for job, _ in events["stored"] if job not in accepting)
+    sent, accepted = ({job: more[-1] for job, more in events[kind]} for kind in ("ordered-sent", "ordered-accepted"))
+    first_got = {job: more[-1:] for job, more in reversed(events["ordered-got"])}
+    ready = [(later, [max(sent[later], accepted[earlier])]) for earlier, later in key_order.pairs(keys)
+             if later in sent and earlier in accepted]
+    waited = waits({"served": events["served"], "got": list(first_got.items()), "ready": ready})
+    yield from (("held up by another key", job) for job, seconds in waited if seconds > LONGEST_WAIT)
+
+
+def findings(lines: Sequence[str], wrong_dates: Sequence[tuple[int, int]] = ()) -> Iterator[tuple[str, Job | None]]:
     events = parse(lines)
     if not events["finished"]:
         yield "unfinished", None
@@ -71,6 +97,7 @@ def findings(lines: Iterable[str], wrong_dates: Sequence[tuple[int, int]] = ()) 
     yield from (("wrong letter", job) for job, number in events["letter"] if stored.get(job) != number)
     yield from (("skipped", job) for job, _ in events["skipped"])
     yield from (("held up", job) for job, seconds in waits(events) if seconds > LONGEST_WAIT)
+    yield from order_findings(lines, events)
     for job, (due_ms, by_ms) in events["early"]:
         if by_ms > SLACK_MS and not any(start <= due_ms <= end + LONGEST_DELAY_MS for start, end in wrong_dates):
             yield "early", job
@@ -86,5 +113,6 @@ def judge(history: pathlib.Path) -> tuple[bool, str]:
     counts = collections.Counter(line.partition(" ")[0] for line in lines)
     longest = max([0, *(seconds for _, seconds in waits(parse(lines)))])
     return True, (f"{counts['stored']} jobs, {counts['accepted']} answered acceptances, "
-                  f"{counts['letter']} dead letters, {counts['remade']} topics created again; "
+                  f"{counts['letter']} dead letters, {counts['remade']} topics created again, "
+                  f"{counts['ordered-accepted']} answered acceptances in order; "
                   f"the longest wait took {longest} s")

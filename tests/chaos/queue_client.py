@@ -10,13 +10,14 @@ import itertools
 import logging
 import random
 import time
+from collections.abc import Callable
 from datetime import timedelta
 
 import confluent_kafka
 import jangada
 from confluent_kafka import AcknowledgeType
 
-from tests.chaos import queue_check, remade_queue, steering
+from tests.chaos import ordered_queue, queue_check, remade_queue, steering
 from tests.chaos.queue_check import JOBS, LETTERS, Job
 from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
 
@@ -24,7 +25,6 @@ QUEUE = "chaos-workers"
 SETTINGS = {"errors.deadletterqueue.topic.name": LETTERS, "errors.deadletterqueue.copy.record.enable": "true",
             "share.deliver.at.enable": "true", "share.record.lock.duration.ms": "10000", "share.retry.backoff.ms": "0"}
 WORKER_SECONDS = (5, 40)  # how long a worker stays
-REQUEST_SECONDS = 60  # how long librdkafka waits for a silent node, also for the last requests of a worker that closes
 CONTROL_QUEUE = "chaos-control"
 DELIVERY_LIMIT = 5
 IN_FLIGHT = 20
@@ -54,10 +54,10 @@ class Workload:
                 if self.run.closing.wait(chance.expovariate(self.run.options.rate)):
                     return
                 delay = timedelta(milliseconds=chance.randrange(queue_check.LONGEST_DELAY_MS))
-                headers = jangada.deliver_at(delay) if number % 5 == 0 else {}
+                headers = jangada.deliver_at(delay) if number % queue_check.DATED_EVERY == 0 else {}
                 self.run.count("sent")
                 try:
-                    delivery = producer.send(JOBS, str(number), headers=headers)
+                    delivery = producer.send(JOBS, str(number), key=queue_check.key_of(number), headers=headers)
                 except jangada.JangadaError:
                     self.run.count("failed")
                 else:
@@ -69,6 +69,7 @@ class Workload:
         written = delivery.result()
         if written.offset >= 0:
             self.run.record("sent", written.partition, written.offset, number)
+            self.run.record("ordered-sent", written.partition, written.offset, second())
             if not has_date and (written.partition, written.offset) not in self.got:
                 self.run.record("ready", written.partition, written.offset, second())
         self.run.count("acked")
@@ -163,10 +164,9 @@ class Workload:
         except confluent_kafka.KafkaException as error:
             logging.warning("a worker ends: %s", error)
         finally:
-            call_or_abandon(worker.close, CLOSE_SECONDS + 2 * REQUEST_SECONDS)
+            call_or_abandon(worker.close, CLOSE_SECONDS + 2 * ordered_queue.REQUEST_SECONDS)
 
-    def keep_working(self, is_stock: bool, chance: random.Random) -> None:
-        work = self.work_through_kafka if is_stock else self.work_through_grpc
+    def keep_working(self, work: Callable[[float, random.Random], None], chance: random.Random) -> None:
         while not self.run.closed.wait(steering.PAUSE_SECONDS):
             work(time.monotonic() + chance.uniform(*WORKER_SECONDS), chance)
 
@@ -190,8 +190,10 @@ def main() -> None:
     run = steering.Run(steering.parse_arguments(__doc__))
     workload, seeds = Workload(run), random.Random(run.options.seed)
     sender = run.start("producer", functools.partial(workload.keep_sending, random.Random(seeds.random())))
-    for index, is_stock in enumerate((False, False, True)):
-        run.start(f"worker-{index}", functools.partial(workload.keep_working, is_stock, random.Random(seeds.random())))
+    ordered = ordered_queue.Workers(run, workload.client)
+    for index, work in enumerate((workload.work_through_grpc, workload.work_through_grpc, workload.work_through_kafka,
+                                  ordered.work_through_grpc, ordered.work_through_kafka)):
+        run.start(f"worker-{index}", functools.partial(workload.keep_working, work, random.Random(seeds.random())))
     run.start("control", workload.keep_controlling)
     remaker = run.start("remaker", remade_queue.Remaker(run).keep_remaking)
     run.await_finish()
@@ -199,6 +201,7 @@ def main() -> None:
     run.await_true("the jobs of the topic that was created again", lambda: not remaker.is_alive())
     remade_queue.purge(run)
     run.await_true("the queue to finish every job", workload.is_finished)
+    run.await_true("the ordered queue to finish every job", ordered.is_finished)
     workload.read_everything()
     run.exit(0)
 

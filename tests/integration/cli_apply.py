@@ -73,9 +73,10 @@ class ApplyTest(ApplyCase):
         cls.cli = Cli(cls.cluster.addresses())
 
     def calls(self):
-        """Of the services that `apply` uses, by method."""
+        """Of the services with which `apply` reads and changes the cluster, by method."""
         counts = {}
-        pattern = r'^jangada_grpc_requests_total\{.*method="(\w*(?:Topic|Acl|Quota|Queue|Partitions)\w*)".*\} (\d+)'
+        pattern = (r'^jangada_grpc_requests_total\{(?!.*Preview)'
+                   r'.*method="(\w*(?:Topic|Acl|Quota|Queue|Partitions)\w*)".*\} (\d+)')
         for method, count in re.findall(pattern, self.cluster.page(1, "/metrics"), re.MULTILINE):
             counts[method] = counts.get(method, 0) + int(count)
         return counts
@@ -152,7 +153,7 @@ made 3 changes
         self.assertEqual(self.exported(), before)
 
     def test_a_quota_that_can_match_nobody_changes_nothing(self):
-        file = self.file("quotas:\n  - {for-user: early, fetch: 1MB}\n  - {for-user: 'User:ana', fetch: 1MB}\n")
+        file = self.file("quotas:\n  - {for-user: early, fetch: 1MB}\n  - {for-client: 'billing-*', fetch: 1MB}\n")
         self.refused(2, "line 3 of ", "apply", file)
         self.assertNotIn("early", self.exported())
 

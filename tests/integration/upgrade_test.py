@@ -447,8 +447,11 @@ class RollingUpgradeTest(UpgradeTest):
             self.change(node, self.new)
         if level_rises:
             self.wait_for_upgrade()
+        ordered_queue = ("queue", "create", "ordered", "transfers", "--set", "share.key.order.enable=true")
+        self.assertIn("feature level 18", self.cli.run(*ordered_queue).err)
         self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": NEWEST_LEVEL})
         self.assertNotIn("upgrade", self.json("cluster", "status"))
+        self.do(*ordered_queue)
         if level_rises:
             harness.wait_until(lambda: {recorded_level(node) for node in self.cluster.members.values()} == {NEWEST_LEVEL},
                                90, "each node to record the level")

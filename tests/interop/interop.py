@@ -35,6 +35,7 @@ from tests.interop import mirror
 from tests.interop import nearest_replica
 from tests.interop import object_storage
 from tests.interop import oidc
+from tests.interop import ordered_queue
 from tests.interop import queues
 from tests.interop import read_committed
 from tests.interop import secured
@@ -241,7 +242,10 @@ def play_together(stage, programs):
     """The feature that the programs of several clients play in one run: "yes" or a sentence."""
     started = time.monotonic()
     try:
-        verdict, result = "ok: " + queues.play_shared(stage, programs, f"{queues.SHARED}-{os.getpid()}"), matrix.WORKS
+        topic = f"{queues.SHARED}-{os.getpid()}"
+        shared = queues.play_shared(stage, programs, topic)
+        ordered = ordered_queue.play(stage, programs | queues.own_workers(), f"{topic}-ordered")
+        verdict, result = f"ok: {shared}; in order: {ordered}", matrix.WORKS
     except (Failed, subprocess.SubprocessError, RuntimeError, OSError) as error:
         verdict, result = f"FAILED: {error}", str(error)
     stage.mend()

@@ -16,7 +16,7 @@ def main() -> None:
     def note(event: str, job: jangada.Job[bytes, bytes]) -> None:
         os.write(journal, f"{os.environ['NAME']} {event} {job.partition} {job.offset}\n".encode())
 
-    with jangada.Client(os.environ["GRPC"]) as client, jangada.Worker(client, topic, topic) as worker:
+    with jangada.Client(os.environ["JANGADA_BOOTSTRAP"]) as client, jangada.Worker(client, topic, topic) as worker:
         while not select.select([sys.stdin], [], [], 0)[0]:
             if not (job := worker.poll(0.2)):
                 continue

@@ -3,8 +3,9 @@
 `queues` is played by each client's own program, and `tools-queues` by Kafka's tools. `queues-shared` is played here,
 once for all clients: their workers share one queue while jobs keep coming, and workers and nodes are killed.
 
-A program's action `queue-worker` works in the queue TOPIC on the topic TOPIC, at BOOTSTRAP (Kafka) or GRPC, and leaves
-when a line comes on stdin. It works for WORK_MS on what it has got, and then does what each record's value says:
+A program's action `queue-worker` works in the queue TOPIC on the topic TOPIC, at BOOTSTRAP (Kafka) or
+JANGADA_BOOTSTRAP, and leaves when a line comes on stdin. It works for WORK_MS on what it has got, and then does what
+each record's value says:
 
   accept, reject    just that
   retry             releases the record at its first delivery, and accepts it later
@@ -28,7 +29,7 @@ import signal
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, Self
 
 from tests.fixture import harness, python_clients
@@ -41,7 +42,6 @@ FEATURES = {
 }
 CLIENTS = ("java-4", "confluent-kafka", "franz-go")
 PARTITIONS = 6
-RATE = 200     # jobs a second
 PROGRESS = 10  # each worker must accept so many new jobs after each step
 WORK_MS = 20
 LEAST_WORKERS = 3
@@ -69,7 +69,7 @@ class Judge:
 
     def __init__(self) -> None:
         self.accepted: dict[Place, str] = {}  # and by which worker
-        self.accepting: set[Place] = set()
+        self.accepting: dict[Place, str] = {}
         self.deliveries: collections.Counter[Place] = collections.Counter()
         self.last_events: dict[str, str] = {}
 
@@ -80,7 +80,7 @@ class Judge:
         if event == "got":
             self.deliveries[place] += 1
         elif event == "accepting":
-            self.accepting.add(place)
+            self.accepting[place] = name
         elif place in self.accepted:
             raise Failed(f"the record {place} has two answered acceptances: by {self.accepted[place]} and {name}")
         else:
@@ -91,7 +91,7 @@ class Judge:
         dead = collections.Counter(letter.place for letter in letters)
         faults = {
             "were never produced": (self.deliveries.keys() | dead.keys()) - jobs.keys(),
-            "are neither accepted nor dead": jobs.keys() - self.accepting - dead.keys(),
+            "are neither accepted nor dead": jobs.keys() - self.accepting.keys() - dead.keys(),
             "are both accepted and dead": self.accepted.keys() & dead.keys(),
             "have two dead letters": {place for place, count in dead.items() if count > 1},
             "died before their last delivery": {letter.place for letter in letters if letter.deliveries < DELIVERY_LIMIT
@@ -105,6 +105,9 @@ class Judge:
 
 class Queue(contextlib.ExitStack):
     """The workers of one queue, and a producer that goes on."""
+
+    rate = 200  # jobs a second
+    settings = SETTINGS
 
     def __init__(self, stage: Any, topic: str) -> None:
         super().__init__()
@@ -124,14 +127,21 @@ class Queue(contextlib.ExitStack):
         self.journal = folder / "journal"
         self.journal.touch()
         self.reader = self.enter_context(self.journal.open())
-        records = ((b"%d" % number, job.encode()) for number, job in enumerate(itertools.cycle(JOBS)))
-        self.producer = harness.Producer(cluster, self.topic, records, RATE, folder, "jobs")
+        records = zip(self.keys(), map(str.encode, itertools.cycle(JOBS)), strict=True)
+        self.producer = harness.Producer(cluster, self.topic, records, self.rate, folder, "jobs")
         self.callback(self.producer.finish)
         return self
 
     def _configure(self) -> None:
         self.stage.cluster.run("queue", "create", self.topic, self.topic, "--dead-letters", self.target,
-                               *(f"--set={name}={value}" for name, value in SETTINGS.items()))
+                               *(f"--set={name}={value}" for name, value in self.settings.items()))
+
+    def keys(self) -> Iterator[bytes]:
+        return (b"%d" % number for number in itertools.count())
+
+    def progress(self) -> Mapping[Place, str]:
+        """The jobs that are done, and by which worker."""
+        return self.judge.accepted
 
     def read_journal(self) -> None:
         *lines, self.unfinished_line = (self.unfinished_line + self.reader.read()).split("\n")
@@ -157,7 +167,7 @@ class Queue(contextlib.ExitStack):
         old = set(self.jobs())
 
         def fresh() -> list[tuple[int, str]]:
-            return [(place[0], name) for place, name in self.judge.accepted.items() if place not in old]
+            return [(place[0], name) for place, name in self.progress().items() if place not in old]
 
         def has_worked(name: str) -> bool:
             return sum(by == name for _, by in fresh()) >= PROGRESS
@@ -170,8 +180,9 @@ class Queue(contextlib.ExitStack):
         """Returns the worker's name."""
         name = f"{client}#{next(self.numbers)}"
         self.workers[name] = Program(words, "queue-worker", {
-            "BOOTSTRAP": self.stage.bootstrap(), "GRPC": self.stage.cluster.addresses(), "TOPIC": self.topic,
-            "NAME": name, "JOURNAL": str(self.journal), "WORK_MS": str(WORK_MS)})
+            "BOOTSTRAP": self.stage.bootstrap(), "TOPIC": self.topic,
+            "JANGADA_BOOTSTRAP": self.stage.cluster.addresses(), "NAME": name, "JOURNAL": str(self.journal),
+            "WORK_MS": str(WORK_MS)})
         self.callback(self.workers[name].kill)
         return name
 

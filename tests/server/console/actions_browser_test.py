@@ -1,6 +1,7 @@
 """An action of the console applies to what was shown, also with a slow or failing node. In headless Chromium."""
 
 from tests.server.console import page_case
+from tests.server.console.console_client import encoded
 
 
 class ActionsTest(page_case.PageCase):
@@ -84,6 +85,16 @@ class ActionsTest(page_case.PageCase):
             page.expect("dialog .error", "was deleted and created again")
             states = self.admin.call("Admin/DescribePartitions", topics=["twice"]).partitions
             self.assertEqual([state.high_watermark for state in states], [3])
+
+    def test_key_order_is_turned_on_and_the_jobs_that_wait_for_their_key_are_counted(self) -> None:
+        self.topic("ordered", 3, key=encoded("one customer"))
+        self.cluster.run("queue", "create", "ordered", "ordered")
+        self.open("queues/ordered")
+        self.page.press("Keep key order")
+        self.page.press("Keep key order")  # in the dialog
+        self.page.expect("main", "Give up key order")
+        self.worker("ordered", 1)
+        self.page.expect("main", "2 behind their keys")
 
     def test_a_group_whose_offsets_have_changed_is_not_deleted(self) -> None:
         self.topic("moved", 2)

@@ -109,6 +109,19 @@ TEST_F(DiagnoseTest, AQueueIsNamedWhoseJobsDieThatFallsBehindOrThatDelaysBeyondR
   EXPECT_EQ(Causes(), "NOTICE queue_delay_exceeds_retention");
 }
 
+TEST_F(DiagnoseTest, AQueueThatAKeyHoldsUpIsNamedWithTheKeysOffset) {
+  v1::QueueBacklog& queue = *Report(2).add_queues();
+  queue.set_queue("mailers");
+  queue.set_lost_ago_ms(-1);
+  queue.set_behind_key(99'999);
+  EXPECT_EQ(Causes(), "");
+  queue.set_hindrance(v1::QueueBacklog::FULL);
+  queue.set_hindrance_detail("behind offset 7 of partition 0");
+  EXPECT_EQ(Causes(), "NOTICE queue_full");
+  EXPECT_THAT(FirstLine(), HasSubstr("records with keys"));
+  EXPECT_THAT(FirstLine(), HasSubstr("behind offset 7 of partition 0"));
+}
+
 TEST_F(DiagnoseTest, WhoHoldsReadersBackIsNamedAndWarnedOfOnceItShouldHaveEnded) {
   v1::NodeReport::LongTransaction& held = *Report(2).add_transactions();
   held.set_transactional_id("payments");
