@@ -7,9 +7,8 @@
 import sys
 from collections.abc import Iterator
 
-from cryptography.fernet import Fernet
-
 import jangada
+from cryptography.fernet import Fernet
 
 
 def secrets_of(client: jangada.Client) -> dict[bytes | None, Fernet]:

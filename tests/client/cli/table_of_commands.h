@@ -12,33 +12,19 @@
 namespace jangada::client {
 
 inline Command WholeTable() {
-  return {.name = "jangada",
-          .about = "",
-          .commands = {CausesRow(),
-                       TopicCommands(),
-                       ProduceRow(),
-                       ConsumeRow(),
-                       OffsetsRow(),
-                       ClusterCommands(),
-                       PartitionCommands(),
-                       GroupCommands(),
-                       QueueCommands(),
-                       TransactionCommands(),
-                       NodeCommands(),
-                       ConfigCommands(),
-                       UserCommands(),
-                       AclCommands(),
-                       ApplyRow(),
-                       LogLevelRow(),
-                       WaitRow(),
-                       DevRow(),
-                       RecoverRow(),
-                       BucketCommands(),
-                       BenchCommands(),
-                       ProfileCommands(),
-                       LoginRow(),
-                       LogoutRow(),
-                       WhoAmIRow()}};
+  return {.name = "jangada", .about = "", .commands = {CausesRow(),         TopicCommands(),
+                                                       ProduceRow(),        ConsumeRow(),
+                                                       OffsetsRow(),        ClusterCommands(),
+                                                       PartitionCommands(), GroupCommands(),
+                                                       QueueCommands(),     TransactionCommands(),
+                                                       NodeCommands(),      ConfigCommands(),
+                                                       UserCommands(),      AclCommands(),
+                                                       ApplyRow(),          LogLevelRow(),
+                                                       WaitRow(),           DevRow(),
+                                                       RecoverRow(),        BucketCommands(),
+                                                       BenchCommands(),     ProfileCommands(),
+                                                       LoginRow(),          LogoutRow(),
+                                                       WhoAmIRow()}};
 }
 
 /// Every command and group below `group`, with its path.

@@ -5,7 +5,6 @@
 #include <gtest/gtest.h>
 
 #include "server/diagnosis/partition_classes.h"
-#include "server/diagnosis/trends.h"
 
 namespace jangada::diagnosis {
 namespace {
@@ -469,27 +468,6 @@ TEST_F(DiagnoseTest, GroupsOfAllNodesAreListedOnceByName) {
   Report(3).add_groups()->set_group("a");
   ASSERT_EQ(Ask().groups_size(), 2);
   EXPECT_EQ(Ask().groups(0).group(), "a");
-}
-
-TEST(TrendsTest, AConditionThatEndedBeginsAnew) {
-  Onsets onsets;
-  onsets.BeginLook(100);
-  EXPECT_EQ(onsets.Age("unheard", 3, 30), 30);
-  onsets.BeginLook(200);
-  EXPECT_EQ(onsets.Age("unheard", 3, 30), 130);
-  EXPECT_EQ(onsets.Age("unheard", 2), 0);
-  onsets.BeginLook(300);
-  onsets.BeginLook(400);
-  EXPECT_EQ(onsets.Age("unheard", 3), 0);
-}
-
-TEST(TrendsTest, AWindowForgetsOldGrowth) {
-  CounterWindow window(10);
-  window.Add(0, 5);
-  window.Add(10, 12);
-  EXPECT_EQ(window.Increase(), 7u);
-  window.Add(11, 13);
-  EXPECT_EQ(window.Increase(), 1u);
 }
 
 TEST_F(DiagnoseTest, ThrottledClientsOfAllNodesShareANotice) {

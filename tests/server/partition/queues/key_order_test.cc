@@ -13,7 +13,6 @@ namespace {
 using enum server::AcknowledgeType;
 using server::queues::KeyOrder;
 using Kind = server::QueueOrder::Kind;
-constexpr int64_t kSec = TestCluster::kSecond;
 
 Settings Ordered(Settings settings = {}) {
   settings[server::kKeyOrderKey] = "true";
@@ -40,7 +39,7 @@ void Add(QueueCluster& queue, std::string_view keys) {
 /// All that a worker gets, once the leader has had time to read the keys.
 Offsets TakeAll(QueueCluster& queue, const std::string& member = "w") {
   queue.AwaitOpen();
-  queue.RunFor(kSec / 10);
+  queue.RunFor(TestCluster::kSecond / 10);
   return queue.Take(member, 500);
 }
 
@@ -101,9 +100,9 @@ TEST(KeyOrder, ARecordKeepsItsKeyThroughItsBackoffAndALostLock) {
   Settle(queue, {0}, kRelease);
   Settle(queue, {2}, kAccept);
   EXPECT_TRUE(TakeAll(queue).empty());
-  queue.RunFor(6 * kSec);
+  queue.RunFor(6 * TestCluster::kSecond);
   EXPECT_EQ(TakeAll(queue, "crashed"), Offsets{0});
-  queue.RunFor(50 * kSec);
+  queue.RunFor(50 * TestCluster::kSecond);
   EXPECT_EQ(Rounds(queue), (std::vector<Offsets>{{0}, {1}}));
 }
 
@@ -113,7 +112,7 @@ TEST(KeyOrder, ARecordWithADueDateBlocksNobodyAndWaitsForNobody) {
   ASSERT_EQ(TakeAll(queue), Offsets{1});
   queue.RestartAll();
   EXPECT_EQ(TakeAll(queue), Offsets{1});
-  queue.RunFor(3'601 * kSec);
+  queue.RunFor(3'601 * TestCluster::kSecond);
   EXPECT_EQ(TakeAll(queue), (Offsets{0, 1}));
 }
 
@@ -121,12 +120,12 @@ TEST(KeyOrder, AKeyIsFreeOnlyOnceTheAcceptanceIsCommitted) {
   QueueCluster queue(Ordered());
   Add(queue, "aa");
   ASSERT_EQ(TakeAll(queue), Offsets{0});
-  for (int node = 1; node <= 3; ++node) queue.SetSyncDelay(node, kSec / 2);
+  for (int node = 1; node <= 3; ++node) queue.SetSyncDelay(node, TestCluster::kSecond / 2);
   queue.partition(queue.Leader())
       .queues()
       .Acknowledge({{"q", "w", {}}, {{{0, 1}, kAccept}}}, [](const auto&) {});
   EXPECT_TRUE(TakeAll(queue, "other").empty());
-  queue.RunFor(2 * kSec);
+  queue.RunFor(2 * TestCluster::kSecond);
   EXPECT_EQ(TakeAll(queue, "other"), Offsets{1});
 }
 
@@ -139,7 +138,7 @@ TEST(KeyOrder, ADyingRecordKeepsItsKeyUntilItsLetterIsWritten) {
   queue.RestartAll();
   EXPECT_TRUE(TakeAll(queue).empty());
   queue.target_is_down = false;
-  queue.RunFor(10 * kSec);
+  queue.RunFor(10 * TestCluster::kSecond);
   EXPECT_EQ(queue.LetterOffsets(), Offsets{0});
   EXPECT_EQ(TakeAll(queue), Offsets{1});
 }
@@ -203,7 +202,7 @@ TEST(KeyOrder, RecordsThatCompactionHasRemovedBlockNobody) {
   for (const char* keys : {"ab", "aa", "ab"}) Add(queue, keys);
   Settle(queue, TakeAll(queue), kRelease);
   queue.partition(queue.Leader()).Compact([](const auto&) {});
-  queue.RunFor(40 * kSec);
+  queue.RunFor(40 * TestCluster::kSecond);
   queue.RestartAll();
   EXPECT_EQ(Rounds(queue), (std::vector<Offsets>{{4, 5}}));
   EXPECT_EQ(queue.Backlog().unfinished(), 0);
