@@ -45,7 +45,7 @@ class PythonTest(unittest.TestCase):
             code, printed = run(self.mypy, *sources)
             self.assertEqual(code, 0, printed)
 
-    def test_the_client_its_page_and_the_service_pass_the_type_checker_for_the_oldest_python(self) -> None:
+    def test_the_client_its_page_and_the_service_pass_the_type_checker(self) -> None:
         shown = re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs/develop/clients/python.md").read_text())
         shown.append("import grpc\nfrom jangada.v1 import admin_pb2, admin_pb2_grpc\n"
                      "admin = admin_pb2_grpc.AdminStub(grpc.insecure_channel('127.0.0.1:7092'))")
@@ -60,7 +60,7 @@ class PythonTest(unittest.TestCase):
         shutil.copytree(pathlib.Path(sysconfig.get_path("purelib"), "jangada"), folder / "jangada")
         (folder / "page.py").write_text("\n".join([*shown, *wrong]))
         code, printed = run(self.mypy, "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "mypy-of-package",
-                            "--python-version", "3.10", "page.py", *ROOT.glob("docs/examples/python/*_worker.py"),
+                            "--python-version", "3.15", "page.py", *ROOT.glob("docs/examples/python/*_worker.py"),
                             *(f"jangada/{file.name}" for file in folder.glob("jangada/*.py")), cwd=folder)
         self.assertEqual(code, 0, printed)
 

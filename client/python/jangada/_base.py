@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Generic, SupportsFloat
+from typing import Any, SupportsFloat
 
 from . import _fork
 from ._conditional import ConditionalWriter
@@ -25,7 +25,7 @@ from ._read_topics import ReadTopics
 from ._reading import OutOfRange, ReadOptions
 from ._receiver import Receiver
 from ._record_batch import Compression, codec_named
-from ._records import Data, Key, SentKey, SentValue, TopicPartition, Value
+from ._records import Data, TopicPartition
 from ._security import File, choose, choose_source
 from ._sender import SenderOptions
 from ._topics import PartitionCounts
@@ -123,7 +123,7 @@ class BaseClient:
         for user in self._users.copy():
             user._after_fork()
 
-    def _adopt(self, user: "BaseProducer[Any, Any] | BaseConsumer[Any, Any] | Receiver") -> None:
+    def _adopt(self, user: BaseProducer[Any, Any] | BaseConsumer[Any, Any] | Receiver) -> None:
         if self._nodes.is_closed:
             raise closed("client")
         self._users.add(user)
@@ -158,7 +158,7 @@ class BaseClient:
             raise errors[0]
 
 
-class BaseProducer(Generic[SentKey, SentValue]):
+class BaseProducer[SentKey = Data, SentValue = Data]:
     def __init__(self, client: BaseClient, *, compression: Compression = "none", linger: float = 0.0,
                  batch_bytes: int = SenderOptions.batch_bytes, buffer_bytes: int = SenderOptions.buffer_bytes,
                  transactional_id: str | None = None, transaction_timeout: float = 60.0,
@@ -224,7 +224,7 @@ class BaseProducer(Generic[SentKey, SentValue]):
             raise ValueError("transactions need a producer with a transactional_id")
         return self._transactions
 
-    async def _begin(self, waiter: Waiter, consumer: "BaseConsumer[Any, Any] | None") -> None:
+    async def _begin(self, waiter: Waiter, consumer: BaseConsumer[Any, Any] | None) -> None:
         await self._transactional().begin(waiter, consumer._own() if consumer else None)
 
     async def _flush(self, waiter: Waiter, timeout: float | None) -> None:
@@ -255,7 +255,7 @@ class BaseProducer(Generic[SentKey, SentValue]):
             LOG.warning("the producer has failed to write records: %s", error)
 
 
-class BaseConsumer(Generic[Key, Value]):
+class BaseConsumer[Key = bytes, Value = bytes]:
     def __init__(self, client: BaseClient, group: str, topics: str | Sequence[str] | re.Pattern[str], *,
                  start: Place = "beginning", out_of_range: OutOfRange = "error",
                  isolation: Isolation = "read_committed", auto_commit: bool = True,

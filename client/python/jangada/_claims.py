@@ -29,14 +29,14 @@ class Claim:
     delivery_id: int = 0
     is_lost: bool = False  # another worker may have the record
     settlement: Settlement | None = None
-    outcome: "Wire.Outcome.ValueType" = Wire.RENEW
+    outcome: Wire.Outcome.ValueType = Wire.RENEW
     delay_ms: int | None = None
     reason: str = ""
     expires_at: float = 0.0  # then its settlement is not sent again
     is_awaited: bool = False  # the program has settled it, and may want the answer
     is_sent: bool = False  # on the present stream, and not answered
     maybe_done: bool = False  # by an earlier try
-    successor: "Claim | None" = None
+    successor: Claim | None = None
 
 
 def name_of(place: Place) -> str:
@@ -73,7 +73,7 @@ class Claims:
         if claim.settlement is None and not claim.is_lost:
             self._due[claim] = None
 
-    def settle(self, claim: Claim, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None,
+    def settle(self, claim: Claim, outcome: Wire.Outcome.ValueType, delay_ms: int | None = None,
                reason: str = "") -> Settlement:
         """REQUIRES: it is not settled."""
         claim.outcome, claim.delay_ms, claim.settlement = outcome, delay_ms, Settlement()

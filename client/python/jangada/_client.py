@@ -3,7 +3,7 @@
 import contextlib
 import threading
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any, Self
 
 from . import _admin, _queues
 from ._base import BaseClient, BaseConsumer, BaseProducer
@@ -13,10 +13,8 @@ from ._errors import JangadaError
 from ._nodes import StreamHandle
 from ._offsets import Isolation, Place
 from ._reading import OutOfRange, Reading, ReadOptions, Start, read_topic
-from ._records import Data, Headers, Key, Message, Position, Record, SentKey, SentValue, TopicPartition, Value
+from ._records import Data, Headers, Message, Position, Record, TopicPartition
 from ._waiting import BLOCKING, run
-
-Self = TypeVar("Self")
 
 
 def _outside_callbacks(close: Callable[[], None]) -> None:
@@ -27,7 +25,7 @@ def _outside_callbacks(close: Callable[[], None]) -> None:
         close()
 
 
-def _records(reading: Reading, follow: bool) -> Generator[Record, None, None]:
+def _records(reading: Reading, follow: bool) -> Generator[Record]:
     try:
         with contextlib.closing(reading.pieces(StreamHandle())) as pieces:
             for piece in pieces:
@@ -44,7 +42,7 @@ class Client(BaseClient):
         """Closes its producers, consumers and workers. Calls of other threads raise CLOSED; following consumes end."""
         _outside_callbacks(lambda: run(self._close(BLOCKING, timeout)))
 
-    def __enter__(self: Self) -> Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
@@ -88,7 +86,7 @@ class Client(BaseClient):
 
     def consume(self, topic: str, *, start: Start = "beginning", partitions: Sequence[int] | None = None,
                 follow: bool = False, out_of_range: OutOfRange = "error",
-                isolation: Isolation = "read_committed") -> Generator[Record, None, None]:
+                isolation: Isolation = "read_committed") -> Generator[Record]:
         """The records from `start` to the present end, those of each partition in order; with `follow` without end.
 
         `start` is "beginning", "end", a time, or {partition: offset}, where missing partitions start at the beginning.
@@ -140,7 +138,7 @@ class Client(BaseClient):
         _queues.delete(self._nodes, name)
 
 
-class Consumer(BaseConsumer[Key, Value]):
+class Consumer[Key = bytes, Value = bytes](BaseConsumer[Key, Value]):
     """A member of a consumer group. One thread polls; any may commit or close."""
 
     def poll(self, timeout: float | None = None, max_records: int = 500) -> list[Record[Key, Value]]:
@@ -164,7 +162,7 @@ class Consumer(BaseConsumer[Key, Value]):
         """Leaves the group. `auto_commit` commits all but the last poll's records, which may be at work."""
         run(self._close(BLOCKING, timeout))
 
-    def __enter__(self: Self) -> Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
@@ -172,7 +170,7 @@ class Consumer(BaseConsumer[Key, Value]):
         run(self._close(BLOCKING, None, has_finished_work=kind is None))
 
 
-class Producer(BaseProducer[SentKey, SentValue]):
+class Producer[SentKey = Data, SentValue = Data](BaseProducer[SentKey, SentValue]):
     """Sends batches in the background: each record once, and in order within its partition. Threads may share it."""
 
     def _on_made(self) -> None:
@@ -222,7 +220,7 @@ class Producer(BaseProducer[SentKey, SentValue]):
         """Flushes, and aborts an open transaction. Records that are under way after `timeout` fail with CLOSED."""
         _outside_callbacks(lambda: run(self._close(BLOCKING, timeout)))
 
-    def __enter__(self: Self) -> Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:

@@ -7,7 +7,7 @@ import functools
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import grpc
 
@@ -29,7 +29,6 @@ _LISTED_HOST_OPTIONS = [("grpc.dns_ares_query_timeout", 100)]
 _PING = "/grpc.health.v1.Health/Check"  # needs no login
 
 Metadata = Callable[[], list[tuple[str, str]]]
-T = TypeVar("T")
 
 
 def _is_in_hosts_file(address: str) -> bool:
@@ -58,7 +57,7 @@ class Connection:
         """What a generated stub needs of a channel."""
         return cast(grpc.Channel, _StubChannel(self, metadata))
 
-    def twin(self) -> "Connection":
+    def twin(self) -> Connection:
         return Connection(self.address, self._tls)
 
     @property
@@ -132,7 +131,7 @@ class Connection:
                     self._channel = grpc.insecure_channel(self.address, options)
             return self._channel
 
-    def _invoke(self, gate: _fork.Gate, call: Callable[[grpc.Channel], T]) -> T:
+    def _invoke[T](self, gate: _fork.Gate, call: Callable[[grpc.Channel], T]) -> T:
         while True:
             with gate:
                 channel = self._connect()
@@ -142,7 +141,7 @@ class Connection:
                     if channel is self._channel:
                         raise
 
-    def _await(self, answer: Callable[[], T]) -> T:
+    def _await[T](self, answer: Callable[[], T]) -> T:
         if self.is_inherited:
             raise _fork.forked("this call")
         with self._lock:
@@ -158,10 +157,10 @@ class Connection:
             with self._lock:
                 self._waiting -= 1
 
-    def call(self, call: Callable[[grpc.Channel], T]) -> T:
+    def call[T](self, call: Callable[[grpc.Channel], T]) -> T:
         return self._await(lambda: self._invoke(self._process.calls, call))
 
-    def stream(self, begin: Callable[[grpc.Channel], Any]) -> "_Stream":
+    def stream(self, begin: Callable[[grpc.Channel], Any]) -> _Stream:
         if self.is_inherited:
             raise _fork.forked("this stream")
         open_streams = self._process.open_streams
@@ -188,7 +187,7 @@ class _Stream:
         self._connection = connection
         self._call = call
 
-    def __iter__(self) -> "_Stream":
+    def __iter__(self) -> _Stream:
         return self
 
     def __next__(self) -> Any:

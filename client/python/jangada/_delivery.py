@@ -155,7 +155,7 @@ class Delivery(BaseDelivery, concurrent.futures.Future[Position]):
         outcome = run(self._outcome(BLOCKING, timeout))
         return outcome if isinstance(outcome, JangadaError) else None
 
-    def add_done_callback(self, callback: Callable[["Delivery"], object]) -> None:
+    def add_done_callback(self, callback: Callable[[Delivery], object]) -> None:
         """It runs on a thread of the producer, or here if the record is done. It may send, but not wait."""
         def call() -> None:
             try:
@@ -192,7 +192,7 @@ class AsyncDelivery(BaseDelivery, _AsyncFuture):
             raise error
         return run(self._position(BLOCKING, None))
 
-    def add_done_callback(self, callback: Callable[["AsyncDelivery"], object], *, context: Any = None) -> None:
+    def add_done_callback(self, callback: Callable[[AsyncDelivery], object], *, context: Any = None) -> None:
         """It runs in the event loop that calls this."""
         loop = asyncio.get_running_loop()
 
@@ -204,7 +204,7 @@ class AsyncDelivery(BaseDelivery, _AsyncFuture):
         self._wakers = [*(self._wakers or ()), (callback, wake)]
         self._receipt.done.listen(wake)
 
-    def remove_done_callback(self, callback: Callable[["AsyncDelivery"], object]) -> int:
+    def remove_done_callback(self, callback: Callable[[AsyncDelivery], object]) -> int:
         removed = [wake for one, wake in self._wakers or () if one == callback]
         self._wakers = [(one, wake) for one, wake in self._wakers or () if one != callback]
         for wake in removed:

@@ -22,8 +22,6 @@ POLL_SECONDS = 0.05
 THREAD_NAME = "jangada-ending"
 INTERRUPT_SECONDS = 10.0  # a child that ends so soon after SIGINT counts as interrupted
 ROUNDS = 2  # callbacks may send further records, but a daemon thread must not keep the program alive
-# These versions start no thread once the main thread has ended, so only a stream that is open can still deliver.
-CAN_START_THREADS = not (3, 12) <= sys.version_info < (3, 12, 3)
 
 
 class Unfinished(Protocol):
@@ -68,7 +66,7 @@ class Ending:
                     timeouts = {work: timeout for work, (timeout, _) in self._unfinished.items()}
                 started.update(timeouts)
                 signals = [one for work in timeouts for one in work.start_finishing()]
-                if self._was_interrupted() or not CAN_START_THREADS:
+                if self._was_interrupted():
                     _wait_until(signals, Deadline(GRACE_SECONDS))
                     return
                 if not _wait_while_any_finishes(signals, max(timeouts.values(), default=0) + GRACE_SECONDS):
@@ -102,7 +100,7 @@ class Ending:
 
     def _was_interrupted(self) -> bool:
         is_interactive = hasattr(sys, "ps1")  # there the last exception has not ended the program
-        if not is_interactive and isinstance(getattr(sys, "last_value", None), KeyboardInterrupt):
+        if not is_interactive and isinstance(getattr(sys, "last_exc", None), KeyboardInterrupt):
             return True
         return time.monotonic() - self._interrupted_at < INTERRUPT_SECONDS
 

@@ -27,7 +27,7 @@ class JangadaError(Exception):
         self.partition: int | None = None
         self.offset: int | None = None  # of a record that could not be deserialized or settled
 
-    def copy(self, maybe_done: bool | None = None) -> "JangadaError":
+    def copy(self, maybe_done: bool | None = None) -> JangadaError:
         """An error is raised as a copy wherever several callers may get it."""
         maybe_done = self.maybe_done if maybe_done is None else maybe_done
         error = JangadaError(str(self), self.code, self.retriable, maybe_done)
@@ -35,7 +35,7 @@ class JangadaError(Exception):
         error.reason = self.reason
         return error
 
-    def _reworded(self, message: str) -> "JangadaError":
+    def _reworded(self, message: str) -> JangadaError:
         error = self.copy()
         error.args = (message,)
         return error

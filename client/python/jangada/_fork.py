@@ -176,7 +176,7 @@ class Process:
 
 _current = Process(may_connect=True)
 _ready_pid = _current.pid  # the process whose clients are its own
-_renewals: "dict[int, threading.RLock]" = {}  # by process id, since a lock of the parent may be held for good
+_renewals: dict[int, threading.RLock] = {}  # by process id, since a lock of the parent may be held for good
 _parents: list[object] = []
 
 

@@ -3,7 +3,7 @@
 import contextlib
 import functools
 from collections.abc import Generator, Iterator, Mapping, Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from ._errors import LOG, JangadaError
 from ._holding import GroupOptions, Holding
@@ -37,7 +37,7 @@ def committed_offsets(nodes: Nodes, group: str, partitions: list[TopicPartition]
 
 def fix_ends(nodes: Nodes, options: GroupOptions, holding: Holding, partitions: list[TopicPartition]) -> None:
     """For start="end", before on_assign. Of a partition that does not answer, the time of the assignment counts."""
-    holding.assigned_at.update(dict.fromkeys(partitions, datetime.now(timezone.utc)))
+    holding.assigned_at.update(dict.fromkeys(partitions, datetime.now(UTC)))
     topic_ids = dict(holding.topic_ids)
     with contextlib.suppress(JangadaError):  # reading meets it again
         describe_same(nodes, {where.topic for where in partitions}, topic_ids, timeout=2 * START_SECONDS)
@@ -65,7 +65,7 @@ class GroupReading(Reading):
         self._is_new = True
         self._first_cluster_id = functools.cache(nodes.ask_cluster_id)
 
-    def items(self, handle: StreamHandle) -> Generator[Piece | Setback, None, None]:
+    def items(self, handle: StreamHandle) -> Generator[Piece | Setback]:
         deserializers = self._group_options.deserializers
         try:
             with contextlib.closing(self._items(handle)) as items:

@@ -56,7 +56,7 @@ class Commit:
     error: JangadaError | None = None
     lacks_only_topics: bool = False  # all that failed are offsets of topics that are deleted
 
-    def finish(self, error: JangadaError | None) -> "Commit":
+    def finish(self, error: JangadaError | None) -> Commit:
         self.error = error
         self.done.set()
         return self

@@ -13,7 +13,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import grpc
 
@@ -35,7 +35,6 @@ REFRESH_SECONDS = 10.0  # an older list of the nodes is asked for again, before 
 NO_MAJORITY = "knows no controller, so a majority of the nodes may be down or cut off; run `jangada status`"
 UNKNOWN_CLUSTER_ID = "00000000-0000-0000-0000-000000000000"  # from a node that has not read its metadata yet
 
-T = TypeVar("T")
 
 
 class StreamHandle:
@@ -45,7 +44,7 @@ class StreamHandle:
         self.is_cancelled = False
         self._call: Any = None
 
-    def hold(self, call: Iterator[T]) -> Iterator[T]:
+    def hold[T](self, call: Iterator[T]) -> Iterator[T]:
         self._call = call
         if self.is_cancelled:
             self.interrupt()
@@ -221,7 +220,7 @@ class Nodes:
             self._probe_ended.wait_for(lambda: self.current is not node or not self._probing, probe_seconds)
         time.sleep(PAUSE_SECONDS)
 
-    def call(self, attempt: Callable[[Node, float], T], on_retry: Callable[[JangadaError], None] | None = None,
+    def call[T](self, attempt: Callable[[Node, float], T], on_retry: Callable[[JangadaError], None] | None = None,
              timeout: float | None = None) -> T:
         """Repeats attempt(node, seconds) until it succeeds, is refused for good, or the timeout is over."""
         self.check_process()
@@ -273,7 +272,7 @@ class Nodes:
             # A node that refuses at once costs nothing to try again; one that hangs costs another attempt.
             self.pass_over(node, min(PROBE_SECONDS, now - began, retry_until - now))
 
-    def change(self, attempt: Callable[[Node, float], T]) -> T:
+    def change[T](self, attempt: Callable[[Node, float], T]) -> T:
         """`call` for what is done only once, as a topic is created. It goes to a node that has just answered."""
         def carefully(node: Node, seconds: float) -> T:
             began = time.monotonic()
@@ -286,7 +285,7 @@ class Nodes:
 
         return self.call(carefully)
 
-    def list_from(self, attempt: Callable[[Node, float], T]) -> T:
+    def list_from[T](self, attempt: Callable[[Node, float], T]) -> T:
         """`call` for what a node knows itself. That may be outdated if it knows no controller, so others are asked."""
         answer = self.call(attempt)
         if (known := self._without_controller) and known[0] is self.current:

@@ -42,7 +42,7 @@ class Batch:
         self.maybe_written = False
         self.outcome: Outcome | None = None
 
-    def parts(self, ends: Sequence[int]) -> list["Batch"]:
+    def parts(self, ends: Sequence[int]) -> list[Batch]:
         """They take its place in the receipt, and have no sequence numbers. The last end is that of its records."""
         parts = []
         for begin, end in itertools.pairwise([0, *ends]):
@@ -53,7 +53,7 @@ class Batch:
         self.receipt.open_batches += len(parts) - 1
         return parts
 
-    def halves(self) -> tuple["Batch", "Batch"]:
+    def halves(self) -> tuple[Batch, Batch]:
         """They have the same sequence numbers."""
         middle = len(self.records) // 2
         left, right = self.parts([middle, len(self.records)])

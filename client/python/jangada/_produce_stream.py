@@ -27,14 +27,14 @@ class Try(NamedTuple):
 class Source(Protocol):
     """It is called from the stream's threads."""
 
-    def next_try(self, stream: "ProduceStream", seconds: float) -> Try | None:
+    def next_try(self, stream: ProduceStream, seconds: float) -> Try | None:
         """Blocks. None: the time is over, or the stream is no longer used and has been cancelled."""
 
     def on_trouble(self, error: JangadaError) -> None: ...
 
-    def on_answer(self, stream: "ProduceStream", answer: log_pb2.ProduceStreamResponse) -> None: ...
+    def on_answer(self, stream: ProduceStream, answer: log_pb2.ProduceStreamResponse) -> None: ...
 
-    def on_end(self, stream: "ProduceStream", error: JangadaError) -> None: ...
+    def on_end(self, stream: ProduceStream, error: JangadaError) -> None: ...
 
 
 class ProduceStream:

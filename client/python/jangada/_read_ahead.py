@@ -12,7 +12,7 @@ from ._waiting import start_thread
 MAX_BYTES = 4 << 20
 PIECE_OVERHEAD_BYTES = 256
 
-Source = Callable[[StreamHandle], Generator[Piece | Setback, None, None]]
+Source = Callable[[StreamHandle], Generator[Piece | Setback]]
 
 
 class ReadAhead:

@@ -14,7 +14,7 @@ class ReadTopics:
         self._lock = threading.Lock()
         self._ids: dict[str, tuple[str, str]] = {}  # of the topic, and of its cluster
 
-    def copy_after_fork(self) -> "ReadTopics":
+    def copy_after_fork(self) -> ReadTopics:
         """Takes no lock, which a thread of the parent may hold."""
         copy = ReadTopics()
         copy._ids = dict(self._ids)

@@ -111,7 +111,7 @@ class Reading:
         self._last_progress = 0.0
         self._stretch = 1
 
-    def pieces(self, handle: StreamHandle) -> Generator[Piece, None, None]:
+    def pieces(self, handle: StreamHandle) -> Generator[Piece]:
         with contextlib.closing(self._items(handle)) as items:
             yield from (item for item in items if isinstance(item, Piece))
 
@@ -136,7 +136,7 @@ class Reading:
             if error.code == "FAILED_PRECONDITION":
                 raise error from None
 
-    def _items(self, handle: StreamHandle) -> Generator[Piece | Setback, None, None]:
+    def _items(self, handle: StreamHandle) -> Generator[Piece | Setback]:
         self._last_progress, was_broken = time.monotonic(), False
         while self._positions and not handle.is_cancelled:
             yield from self._prepare(handle, was_broken)
@@ -223,7 +223,7 @@ class Reading:
                 self._positions.setdefault(TopicPartition(topic.name, partition), None)
         return topics
 
-    def _stream(self, node: Node, handle: StreamHandle) -> Generator[Piece, None, None]:
+    def _stream(self, node: Node, handle: StreamHandle) -> Generator[Piece]:
         request = log_pb2.ConsumeRequest(isolation=ISOLATIONS[self._options.isolation],
                                          max_record_bytes=ANY_RECORD_BYTES, cluster_id=self.cluster_id)
         for where, offset in self._positions.items():

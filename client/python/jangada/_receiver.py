@@ -95,7 +95,7 @@ class Receiver:
                     return taken
             await waiter.wait(news, deadline.left())
 
-    def settle(self, claim: Claim, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None,
+    def settle(self, claim: Claim, outcome: Wire.Outcome.ValueType, delay_ms: int | None = None,
                reason: str = "") -> Settlement:
         self.check_process()
         with self._lock:

@@ -5,6 +5,7 @@ import importlib
 import struct
 from collections.abc import Callable, Sequence
 from typing import Literal, NamedTuple
+lazy from compression import zstd  # a Python may be built without it
 
 import google_crc32c
 
@@ -26,7 +27,9 @@ def codec_named(name: Compression) -> Codec | None:
         return None
     if name == "gzip":
         return Codec(1, lambda data: gzip.compress(data, compresslevel=6, mtime=0))
-    if name not in ("lz4", "zstd"):
+    if name == "zstd":
+        return Codec(4, zstd.compress)
+    if name != "lz4":
         raise ValueError(f"compression is 'none', 'gzip', 'lz4' or 'zstd', not {name!r}")
     try:
         cramjam = importlib.import_module("cramjam")
@@ -39,7 +42,7 @@ def codec_named(name: Compression) -> Codec | None:
         compressor.compress(data)
         return bytes(compressor.finish())
 
-    return Codec(3, lz4) if name == "lz4" else Codec(4, lambda data: bytes(cramjam.zstd.compress(data, level=3)))
+    return Codec(3, lz4)
 
 
 def _varint(number: int) -> bytes:

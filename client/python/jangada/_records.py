@@ -1,24 +1,11 @@
 """What is written to a topic, and what is read from it."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Buffer, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-if TYPE_CHECKING:  # both are in the standard library only from Python 3.13 on
-    from typing_extensions import Buffer, TypeVar
-
-    Data: TypeAlias = Buffer | str | None
-    Key = TypeVar("Key", default=bytes)
-    Value = TypeVar("Value", default=bytes)
-    SentKey = TypeVar("SentKey", default=Data)
-    SentValue = TypeVar("SentValue", default=Data)
-else:
-    from typing import TypeVar
-
-    Data = bytes | bytearray | memoryview | str | None
-    Key, Value, SentKey, SentValue = map(TypeVar, ("Key", "Value", "SentKey", "SentValue"))
-
-Headers: TypeAlias = Mapping[str, Data] | Sequence[tuple[str | bytes, Data]]
+type Data = Buffer | str | None
+type Headers = Mapping[str, Data] | Sequence[tuple[str | bytes, Data]]
 
 
 class HeaderName(str):
@@ -51,7 +38,7 @@ class TopicPartition(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Record(Generic[Key, Value]):
+class Record[Key = bytes, Value = bytes]:
     """A record that was read."""
 
     partition: int

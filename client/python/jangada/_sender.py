@@ -159,8 +159,8 @@ class Sender:
     def rest_before_uwsgi_forks(self) -> None:
         """Ends the stream and the thread, which would otherwise stay for some seconds.
 
-        A fork without hooks cannot close the stream. And from Python 3.13 on, the child of such a fork may crash if
-        a thread of the parent was waiting for a lock.
+        A fork without hooks cannot close the stream. And the child of such a fork may crash if a thread of the parent
+        was waiting for a lock.
         """
         if not _fork.is_loading_for_uwsgi():
             return

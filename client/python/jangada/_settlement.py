@@ -26,7 +26,7 @@ class Settlement:
         """
         run(self._wait(BLOCKING, timeout))
 
-    def __await__(self) -> Generator[Any, None, None]:
+    def __await__(self) -> Generator[Any]:
         return self._wait(ASYNCIO, None).__await__()
 
     async def _wait(self, waiter: Waiter, timeout: float | None) -> None:

@@ -72,7 +72,7 @@ class Tokens:
         self._refused_since: float | None = None
         self._warned_at = -math.inf
 
-    def inherit(self, parents: "Tokens") -> None:
+    def inherit(self, parents: Tokens) -> None:
         """In the child of a fork, which so needs the provider no sooner than its parent."""
         self.current = replace(parents.current, refusals={}) if parents.current else None
         self._node_clock, self._was_accepted = parents._node_clock, parents._was_accepted

@@ -10,11 +10,9 @@ import inspect
 import threading
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from ._errors import LOG
-
-T = TypeVar("T")
 
 
 class Signal:
@@ -63,10 +61,10 @@ class Waiter(Protocol):
     async def wait(self, signal: Signal, seconds: float | None = None) -> None:
         """Until the signal is set, or the time is over."""
 
-    async def call(self, blocking: Callable[[], T]) -> T:
+    async def call[T](self, blocking: Callable[[], T]) -> T:
         """Runs a function that blocks."""
 
-    async def notify(self, callback: Callable[[T], object], argument: T) -> None:
+    async def notify[T](self, callback: Callable[[T], object], argument: T) -> None:
         """Runs a callback of the program."""
 
     def start(self, job: Job, work: Coroutine[Any, Any, None]) -> None:
@@ -89,10 +87,10 @@ class _Blocking:
         finally:
             signal.forget(gate.release)
 
-    async def call(self, blocking: Callable[[], T]) -> T:
+    async def call[T](self, blocking: Callable[[], T]) -> T:
         return blocking()
 
-    async def notify(self, callback: Callable[[T], object], argument: T) -> None:
+    async def notify[T](self, callback: Callable[[T], object], argument: T) -> None:
         if inspect.iscoroutine(result := callback(argument)):
             result.close()
             raise TypeError("a callback that is a coroutine needs jangada.aio")
@@ -130,7 +128,7 @@ class _Asyncio:
             if timer:
                 timer.cancel()
 
-    async def call(self, blocking: Callable[[], T]) -> T:
+    async def call[T](self, blocking: Callable[[], T]) -> T:
         """Not in the loop's executor: during an outage its few threads would all be taken, from the program too."""
         job, results = Job(), []
 
@@ -148,7 +146,7 @@ class _Asyncio:
             raise job.error
         return results[0]
 
-    async def notify(self, callback: Callable[[T], object], argument: T) -> None:
+    async def notify[T](self, callback: Callable[[T], object], argument: T) -> None:
         if inspect.isawaitable(result := callback(argument)):
             await result
 
@@ -168,14 +166,14 @@ class _Asyncio:
         if error := caller.exception():  # asyncio does not log it any more once it was asked for
             LOG.warning("the task that polled has failed: %r", error)
             return False
-        return not getattr(caller, "cancelling", int)()  # it may have caught its cancellation; 3.10 does not tell
+        return not caller.cancelling()  # it may have caught its cancellation
 
 
 BLOCKING: Waiter = _Blocking()
 ASYNCIO: Waiter = _Asyncio()
 
 
-def run(coroutine: Coroutine[Any, Any, T]) -> T:
+def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """REQUIRES: it waits with BLOCKING only."""
     try:
         coroutine.send(None)

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Iterator, Sequence
 from datetime import timedelta
-from typing import Any, Generic, TypeVar
+from typing import Any, Self
 
 from ._base import MAX_SECONDS, BaseClient, _check_functions, _check_range
 from ._claims import Claim, Delivery, Wire
@@ -11,11 +11,10 @@ from ._errors import closed
 from ._queues import topic_names
 from ._reading import _raw_name
 from ._receiver import Receiver, Request
-from ._records import Key, Record, Value
+from ._records import Record
 from ._settlement import Settlement
 from ._waiting import BLOCKING, Deadline, Waiter, run
 
-Self = TypeVar("Self")
 MAX_IN_FLIGHT = 10_000
 MAX_DELAY_SECONDS = 365 * 86_400
 
@@ -26,11 +25,11 @@ def _delay_ms(delay: float | timedelta) -> int:
     return math.ceil(seconds * 1000)
 
 
-class Job(Generic[Key, Value]):
+class Job[Key = bytes, Value = bytes]:
     """One delivery of a record. Any thread or task may settle it, once; none of its methods waits."""
 
     def __init__(self, record: Record[Key, Value], delivery_count: int, claim: Claim,
-                 worker: "BaseWorker[Key, Value]") -> None:
+                 worker: BaseWorker[Key, Value]) -> None:
         self.record = record
         self.topic, self.partition, self.offset = record.topic, record.partition, record.offset
         self.key, self.value = record.key, record.value
@@ -76,7 +75,7 @@ class Job(Generic[Key, Value]):
         """The work goes on: the worker's `max_work_time` begins again."""
         self._receiver.renew(self._claim)
 
-    def _settle(self, outcome: "Wire.Outcome.ValueType", delay_ms: int | None = None,
+    def _settle(self, outcome: Wire.Outcome.ValueType, delay_ms: int | None = None,
                 reason: object = "") -> Settlement:
         text = repr(reason) if isinstance(reason, BaseException) else str(reason or "")
         settlement = self._receiver.settle(self._claim, outcome, delay_ms, text)
@@ -84,7 +83,7 @@ class Job(Generic[Key, Value]):
         return settlement
 
 
-class BaseWorker(Generic[Key, Value]):
+class BaseWorker[Key = bytes, Value = bytes]:
     def __init__(self, client: BaseClient, queue: str, topics: str | Sequence[str], *,
                  max_in_flight: int | None = None, max_work_time: float = 300.0, client_id: str = "jangada-python",
                  key_deserializer: Callable[[bytes], Key] | None = None,
@@ -167,7 +166,7 @@ class BaseWorker(Generic[Key, Value]):
                       delivery.topic)
 
 
-class Worker(BaseWorker[Key, Value]):
+class Worker[Key = bytes, Value = bytes](BaseWorker[Key, Value]):
     """A worker of a queue. Threads may share it."""
 
     def poll(self, timeout: float | None = None) -> Job[Key, Value] | None:
@@ -182,7 +181,7 @@ class Worker(BaseWorker[Key, Value]):
         """Waits for the answers to its settlements. Unsettled jobs are retried; unseen records cost no delivery."""
         run(self._receiver._close(BLOCKING, timeout))
 
-    def __enter__(self: Self) -> Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

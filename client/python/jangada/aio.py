@@ -7,7 +7,7 @@
 import asyncio
 import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterable, Mapping, Sequence
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, Self
 
 from . import _admin, _fork, _queues
 from ._base import BaseClient, BaseConsumer, BaseProducer
@@ -17,19 +17,16 @@ from ._errors import JangadaError
 from ._offsets import Isolation, Place
 from ._read_ahead import ReadAhead
 from ._reading import OutOfRange, Piece, ReadOptions, Start, read_topic
-from ._records import Data, Headers, Key, Message, Position, Record, SentKey, SentValue, TopicPartition, Value
+from ._records import Data, Headers, Message, Position, Record, TopicPartition
 from ._waiting import ASYNCIO, Signal
 from ._worker import BaseWorker, Job
 
 __all__ = ["Client", "Consumer", "Delivery", "Producer", "Worker"]
 
-Self = TypeVar("Self")
-P = ParamSpec("P")
-T = TypeVar("T")
 _RECORDS_PER_TURN = 500  # then other tasks run
 
 
-async def _in_thread(call: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+async def _in_thread[**P, T](call: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
     """Makes a blocking call, unless this is a forked process in which no thread may start."""
     _fork.current().check_may_connect()
     return await asyncio.to_thread(call, *args, **kwargs)
@@ -41,7 +38,7 @@ class Client(BaseClient):
     async def close(self, timeout: float | None = None) -> None:
         await self._close(ASYNCIO, timeout)
 
-    async def __aenter__(self: Self) -> Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
@@ -75,7 +72,7 @@ class Client(BaseClient):
 
     async def consume(self, topic: str, *, start: Start = "beginning", partitions: Sequence[int] | None = None,
                       follow: bool = False, out_of_range: OutOfRange = "error",
-                      isolation: Isolation = "read_committed") -> AsyncGenerator[Record, None]:
+                      isolation: Isolation = "read_committed") -> AsyncGenerator[Record]:
         """Start and end are fixed when the iteration begins."""
         nodes, options = self._nodes, ReadOptions(out_of_range, isolation)
         reading = await _in_thread(read_topic, nodes, topic, start, partitions, follow, options)
@@ -126,7 +123,7 @@ class Client(BaseClient):
         await _in_thread(_queues.delete, self._nodes, name)
 
 
-class Consumer(BaseConsumer[Key, Value]):
+class Consumer[Key = bytes, Value = bytes](BaseConsumer[Key, Value]):
     """A member of a consumer group. Its callbacks may be coroutines. A poll that is cancelled loses no record."""
 
     def poll(self, timeout: float | None = None,
@@ -152,14 +149,14 @@ class Consumer(BaseConsumer[Key, Value]):
     async def close(self, timeout: float | None = None) -> None:
         await self._close(ASYNCIO, timeout)
 
-    async def __aenter__(self: Self) -> Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
         await self._close(ASYNCIO, None, has_finished_work=kind is None)
 
 
-class Worker(BaseWorker[Key, Value]):
+class Worker[Key = bytes, Value = bytes](BaseWorker[Key, Value]):
     """A worker of a queue; tasks may share it. A poll that is cancelled has taken no record."""
 
     def poll(self, timeout: float | None = None) -> Coroutine[Any, Any, Job[Key, Value] | None]:
@@ -170,7 +167,7 @@ class Worker(BaseWorker[Key, Value]):
         await asyncio.sleep(0)  # they run even while records never run out
         return await self._poll_unless_told(ASYNCIO, poller, timeout)
 
-    def __aiter__(self: Self) -> Self:
+    def __aiter__(self) -> Self:
         return self
 
     def __anext__(self) -> Coroutine[Any, Any, Job[Key, Value]]:
@@ -185,14 +182,14 @@ class Worker(BaseWorker[Key, Value]):
     async def close(self, timeout: float | None = None) -> None:
         await self._receiver._close(ASYNCIO, timeout)
 
-    async def __aenter__(self: Self) -> Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
 
-class Producer(BaseProducer[SentKey, SentValue]):
+class Producer[SentKey = Data, SentValue = Data](BaseProducer[SentKey, SentValue]):
     """It takes its transactional id over in `async with`, or at its first transaction."""
 
     async def send(self, topic: str, value: SentValue | None, *, key: SentKey | None = None, headers: Headers = (),
@@ -232,7 +229,7 @@ class Producer(BaseProducer[SentKey, SentValue]):
     async def close(self, timeout: float | None = None) -> None:
         await self._close(ASYNCIO, timeout)
 
-    async def __aenter__(self) -> "Producer[SentKey, SentValue]":
+    async def __aenter__(self) -> Self:
         if self._transactions:
             await self._transactions.prepare(ASYNCIO)
         return self
