@@ -1,9 +1,12 @@
-cmake_minimum_required(VERSION 3.25)
+# We develop and test with GCC 16 and CMake 4.4. Debian 12's own tools must suffice too: they build its .deb files, and the
+# demo on a bare system.
+cmake_minimum_required(VERSION 3.25...4.4)
 project(jangada VERSION 0.7.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # we have none
 if(PROJECT_IS_TOP_LEVEL)
   option(JANGADA_CLIENT_ONLY "Build and install the C++ client library alone" OFF)
 else()

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Builds Jangada: installs what is missing, configures with Ninja, builds.
 #
-#   scripts/build.sh [release|shipped|debug|asan|tsan|fuzz|coverage] [TARGET...]
+#   scripts/build.sh [release|shipped|deb|debug|asan|tsan|fuzz|coverage] [TARGET...]
 #
 #   release   optimised (default)
 #   shipped   the programs of the tarball and the image: optimised, with conda-forge's libraries and all features
+#   deb       the programs of the .deb files: optimised, by Debian's own compiler, so that they need no newer libstdc++
 #   debug     not optimised, DCHECK on
 #   asan      AddressSanitizer and UndefinedBehaviorSanitizer over everything of ours
 #   tsan      ThreadSanitizer, only the tests with threads that call neither gRPC nor RocksDB
@@ -12,7 +13,7 @@
 #   coverage  counts which lines the simulator reaches; builds only what scripts/sim.sh --coverage needs
 #
 # Without a TARGET everything of the preset is built. Binaries land in build/PRESET/bin/.
-# JANGADA_LIBRARIES=conda or debian chooses the libraries of release (scripts/setup.sh); the presets from debug on take Debian's.
+# JANGADA_LIBRARIES=conda or debian chooses the libraries of release (scripts/setup.sh); the presets from deb on take Debian's.
 # JOBS=N sets the number of compilers; by default one per core, fewer where memory is short.
 # DEBUG_LINES=1 gives the release build line numbers, for debuggers and profilers. It keeps them until DEBUG_LINES=0.
 # Exit: 0 built, 1 not, 2 wrong arguments.
@@ -23,7 +24,7 @@ readonly FAST_MINUTES=9 SLOW_MINUTES=36  # as in README.md
 
 case "${1:-}" in
   -h | --help) print_help; exit 0 ;;
-  release | shipped | debug | asan | tsan | fuzz | coverage) preset="$1"; shift ;;
+  release | shipped | deb | debug | asan | tsan | fuzz | coverage) preset="$1"; shift ;;
   "") preset=release ;;
   *) usage_error "$1 is not a preset." ;;
 esac
@@ -57,6 +58,10 @@ case "$preset" in
     options+=(-DJANGADA_ALL_FEATURES=ON)
     testing=OFF
     ;;
+  deb)
+    options+=(-DCMAKE_CXX_COMPILER=/usr/bin/c++)
+    testing=OFF
+    ;;
   debug) options=(-DCMAKE_BUILD_TYPE=Debug) ;;
   asan) options+=(-DJANGADA_ASAN=ON) ;;
   tsan)
@@ -64,7 +69,7 @@ case "$preset" in
     ((${#targets[@]})) || targets=(jangada_tsan)
     ;;
   fuzz)
-    options+=(-DJANGADA_FUZZ=ON -DCMAKE_CXX_COMPILER=clang++-19)  # Debian 12's default, clang 14, cannot compile std::ranges::subrange
+    options+=(-DJANGADA_FUZZ=ON -DCMAKE_CXX_COMPILER=clang++-22)
     ((${#targets[@]})) || targets=(fuzzers)
     ;;
   coverage)

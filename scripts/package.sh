@@ -6,13 +6,13 @@
 #   deb      jangada_*.deb (server, command line, systemd unit) and libjangada-dev_*.deb (C++ library)
 #   tarball  jangada-*.tar.gz, both programs with all their libraries, for any Linux
 #   image    jangada_*.oci.tar, a container image; making it needs neither Docker nor root
-#   python   jangada-*.whl, the Python client; pip fetches the tools that generate its code
+#   python   jangada-*.whl, the Python client; needs Python 3.15, whose pip fetches the tools that generate its code
 #   --test   makes them all, then installs and uses them on bare Debian systems, each in
 #            namespaces of its own. Needs root and Debian's and Python's package registries; takes minutes.
 #
 # Without a word all are made. Earlier packages of the same kind are replaced. It needs Debian. The .deb files use Debian's
-# libraries. The tarball and the image hold those of environment.yml, which takes micromamba, mamba or conda on PATH; without
-# one, or with JANGADA_LIBRARIES=debian, they hold Debian's too.
+# compiler and libraries. The tarball and the image hold those of environment.yml, which takes micromamba, mamba or conda on
+# PATH; without one, or with JANGADA_LIBRARIES=debian, they hold Debian's too.
 # Exit: 0 made, 1 not, 2 wrong arguments.
 set -euo pipefail
 bundled_libraries="${JANGADA_LIBRARIES:-conda}"
@@ -33,7 +33,7 @@ if $run_test || ((${#kinds[@]} == 0)); then kinds=(deb tarball image python); fi
 if $run_test && ((EUID != 0)); then die "--test boots systems in namespaces, which needs root."; fi
 
 umask 022
-build="$ROOT/build/release"
+build="$ROOT/build/deb"
 packages="$ROOT/build/packages"
 mkdir -p "$packages"
 work="$(mktemp -d)"
@@ -52,7 +52,7 @@ make_tarball() { python3 "$ROOT/scripts/lib/tarball.py" "$bundled/bin" "$work"; 
 make_image() { python3 "$ROOT/scripts/lib/oci_image.py" "$bundled/bin" "$work"; }
 
 make_python() {
-  python3 -m venv "$work/venv" && "$work/venv/bin/pip" wheel --no-deps --wheel-dir "$work" "$ROOT"
+  "python$(cat "$ROOT/.python-version")" -m venv "$work/venv" && "$work/venv/bin/pip" wheel --no-deps --wheel-dir "$work" "$ROOT"
 }
 
 "$ROOT/scripts/setup.sh" --package
@@ -68,7 +68,7 @@ if [[ "${kinds[*]}" =~ tarball|image ]]; then
 fi
 # The library in libjangada-dev has line numbers. All programs are packed without them.
 [[ "${kinds[*]}" != *deb* ]] || export DEBUG_LINES="${DEBUG_LINES:-1}"
-[[ "${kinds[*]}" != *deb* && "$bundled" != "$build" ]] || "$ROOT/scripts/build.sh" release installable
+[[ "${kinds[*]}" != *deb* && "$bundled" != "$build" ]] || "$ROOT/scripts/build.sh" deb installable
 declare -A suffix=([deb]=.deb [tarball]=.tar.gz [image]=.oci.tar [python]=.whl)
 for kind in "${kinds[@]}"; do
   "make_$kind" >"$work/log" 2>&1 || { cat "$work/log" >&2; die "could not make the $kind package, see above."; }

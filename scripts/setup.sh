@@ -78,7 +78,7 @@ for argument in "$@"; do
       ;;
     --format) tools+=("${formatter[@]}") ;;
     --lint) tools+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;
-    --fuzz) tools+=(clang-19 libclang-rt-19-dev) ;;
+    --fuzz) tools+=(clang-22 libclang-rt-22-dev) ;;
     --package) tools+=(ca-certificates file g++ git) ;;
     --package-test) tools+=(debootstrap skopeo systemd-container umoci) ;;
     --arm64) tools+=(g++-aarch64-linux-gnu qemu-user) ;;

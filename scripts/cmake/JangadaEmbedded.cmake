@@ -40,7 +40,7 @@ foreach(folder base proto storage client)
 endforeach()
 
 target_include_directories(jangada_client SYSTEM INTERFACE ${PROJECT_SOURCE_DIR}/include)
-target_compile_features(jangada_client INTERFACE cxx_std_20)
+target_compile_features(jangada_client INTERFACE cxx_std_23)
 add_library(jangada::client ALIAS jangada_client)
 set(JANGADA_PROTO_DIR ${PROJECT_SOURCE_DIR}/proto CACHE INTERNAL "The .proto files of Jangada's API")
 

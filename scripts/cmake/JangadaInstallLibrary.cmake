@@ -15,7 +15,7 @@ foreach(part client client_grpc client_admin base messages messages_cold oauth p
   target_compile_options(jangada_${part} PRIVATE -fno-semantic-interposition)
 endforeach()
 set_target_properties(jangada_archive PROPERTIES OUTPUT_NAME jangada EXPORT_NAME client LINKER_LANGUAGE CXX)
-target_compile_features(jangada_archive INTERFACE cxx_std_20)
+target_compile_features(jangada_archive INTERFACE cxx_std_23)
 target_include_directories(jangada_archive INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_link_libraries(jangada_archive INTERFACE
   $<INSTALL_INTERFACE:gRPC::grpc++> $<INSTALL_INTERFACE:PkgConfig::JANGADA_NEEDS> $<INSTALL_INTERFACE:Snappy::snappy>

@@ -28,6 +28,8 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_NAME jangada)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_SERVER_DESCRIPTION "The server, its systemd units, and the command line.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
+# Searched first: the system may prefer another compiler's libstdc++, which no package owns.
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, ca-certificates")  # the authorities of identity providers
 set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS "bash-completion, logrotate")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)

@@ -1,7 +1,7 @@
 """What the image and the tarball share: the programs, the libraries that they load, and the notices of those.
 
-The libraries are those of this Debian machine, and of conda's environment if the programs were built in it. Standard
-library only.
+The libraries are those of this Debian machine, and of a conda environment if that gave the build its libraries or its
+compiler. Standard library only.
 """
 
 import io
@@ -116,11 +116,12 @@ class Bundle:
         self.libraries = libraries_of(programs)
         self._environment = environment = environment_of(self.libraries)
         self.debian_libraries = {path for path in self.libraries if not (environment and environment.holds(path))}
-        headers = [(environment.folder if environment else pathlib.Path("/usr")) / "include" / name
-                   for name in COMPILED_IN]
-        self._debian_packages = packages_of([*self.debian_libraries, *([] if environment else headers)])
-        self.conda_packages: list[Package] = (
-            environment.packages_of([*self.libraries - self.debian_libraries, *headers]) if environment else [])
+        prefixes = [*([environment.folder] if environment else []), pathlib.Path("/usr")]
+        headers = {next(header for prefix in prefixes if (header := prefix / "include" / name).exists())
+                   for name in COMPILED_IN}
+        from_conda = {path for path in self.libraries | headers if environment and environment.holds(path)}
+        self._debian_packages = packages_of((self.libraries | headers) - from_conda)
+        self.conda_packages: list[Package] = environment.packages_of(from_conda) if environment else []
 
     def program(self, name: str) -> Entry:
         return self._executable(stripped(self._programs / name))

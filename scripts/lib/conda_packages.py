@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 NOWHERE = b"/nonexistent"  # Debian's policy and systemd reserve this path
+LICENCES = "share/licenses/"  # below an environment
 
 
 class Package(NamedTuple):
@@ -14,14 +15,16 @@ class Package(NamedTuple):
     build: str
     licence: str
     files: frozenset[str]  # below the environment
-    download: pathlib.Path  # where conda has unpacked it; only there are its licence files
+    environment: pathlib.Path
+    download: pathlib.Path  # where conda has unpacked it; most licence files are only there
 
     def licence_files(self) -> dict[str, bytes]:
-        if not self.download.is_dir():
+        files = {name.removeprefix(LICENCES): (self.environment / name).read_bytes()
+                 for name in self.files if name.startswith(LICENCES)}
+        if not files and not self.download.is_dir():
             raise SystemExit(f"conda's cache no longer holds the licence of {self.name}; delete build/conda and repeat")
-        files = {str(file.relative_to(folder)): file.read_bytes()
-                 for folder in (self.download / "info" / "licenses", self.download / "share" / "licenses")
-                 for file in folder.rglob("*") if file.is_file()}
+        folder = self.download / "info" / "licenses"
+        files |= {str(file.relative_to(folder)): file.read_bytes() for file in folder.rglob("*") if file.is_file()}
         return dict(sorted(files.items()))
 
     def record(self) -> bytes:
@@ -35,7 +38,7 @@ class Environment:
         self.folder = folder
         records = (json.loads(file.read_text()) for file in sorted(folder.glob("conda-meta/*.json")))
         self._packages = [Package(record["name"], record["version"], record["build"], record.get("license", ""),
-                                  frozenset(record["files"]), pathlib.Path(record["extracted_package_dir"]))
+                                  frozenset(record["files"]), folder, pathlib.Path(record["extracted_package_dir"]))
                           for record in records]
 
     def holds(self, file: pathlib.Path) -> bool:

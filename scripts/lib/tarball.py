@@ -25,7 +25,7 @@ def launcher(program: str) -> Entry:
     with tempfile.TemporaryDirectory() as folder:
         built = pathlib.Path(folder, program)
         # Debian's compiler: conda's adds a run path, with which a static program crashes.
-        output_of("/usr/bin/c++", "-std=c++20", "-Os", "-Wall", "-Werror", "-static-pie", "-fPIE", "-Wl,--gc-sections",
+        output_of("/usr/bin/c++", "-std=c++23", "-Os", "-Wall", "-Werror", "-static-pie", "-fPIE", "-Wl,--gc-sections",
                   f'-DJANGADA_PROGRAM="{program}"', "-o", built, DEPLOY / "tarball" / "launcher.cc")
         return Entry(stripped(built), 0o755)
 

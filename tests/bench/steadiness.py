@@ -31,7 +31,7 @@ READY = re.compile(r"^(\S+) info leader is ready group=(\d+) ")
 class Compiler:
     """Compiles one file of this project again and again; use as a context manager."""
 
-    COMMAND = [os.environ.get("CXX", "c++"), "-std=c++20", "-O2", "-I.", "-Iinclude", "-c", "raft/replication.cc",
+    COMMAND = [os.environ.get("CXX", "c++"), "-std=c++23", "-O2", "-I.", "-Iinclude", "-c", "raft/replication.cc",
                "-o", os.devnull]
 
     def __enter__(self) -> "Compiler":

@@ -20,7 +20,7 @@ OTHERS = {
 PACKAGE = {"jangada-config.cmake", "jangada-config-version.cmake", "jangada-targets.cmake",
            "jangada-targets-relwithdebinfo.cmake", "jangada-targets-debug.cmake"}
 SHARED_PROJECT = {
-    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.24)
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.25...4.4)
 project(bus CXX)
 find_package(jangada REQUIRED)
 add_library(bus SHARED bus.cc)
@@ -55,7 +55,7 @@ class InstallTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             everything = pathlib.Path(folder) / "everything.cc"
             everything.write_text("".join(f"#include <jangada/{header}>\n" for header in HEADERS))
-            text = workshop.run("c++", "-std=c++20", "-E", "-I", workshop.INSTALLED / "include", everything)
+            text = workshop.run("c++", "-std=c++23", "-E", "-I", workshop.INSTALLED / "include", everything)
         files = set(re.findall(r'^# \d+ "(/[^"]+)"', text, re.MULTILINE)) - {str(everything)}
         foreign = {file for file in files if re.search(r"grpc|google|absl|rocksdb|boost|spdlog|asio", file)}
         self.assertEqual(foreign, set())

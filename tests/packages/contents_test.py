@@ -33,7 +33,7 @@ class ContentsTest(unittest.TestCase):
         notices = (share / "doc" / "jangada" / "NOTICES").read_text()
         listed = re.findall(r"(?m)^([a-z]\S+) \S+=\S+$", notices)
         from_conda = re.findall(r"(?m)^([a-z]\S+) \S+ \S+ \(.+\)$", notices)
-        self.assertEqual(bool(from_conda), WITH_CONDA)
+        self.assertEqual("rocksdb" in from_conda, WITH_CONDA)
         for library in ("libc6", "rocksdb", "libgrpc", "ssl", "libcurl", "libboost", "cli11", "nlohmann"):
             self.assertTrue(any(library in package for package in listed + from_conda), library)
         for package in from_conda:

@@ -252,8 +252,6 @@ class Transactions:
             finally:
                 over.set()
 
-        if not _ending.CAN_START_THREADS:
-            return []
         start_thread("transaction", abort)
         return [over]
 

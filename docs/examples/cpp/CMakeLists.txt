@@ -1,6 +1,6 @@
 # The payment flow in C++. Outside of Jangada's own tree this is all that a project needs:
 #   cmake -S . -B build -DCMAKE_PREFIX_PATH=/where/jangada/is/installed && cmake --build build
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(payments CXX)
 
 find_package(jangada 0.1 REQUIRED)
