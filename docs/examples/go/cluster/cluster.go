@@ -35,8 +35,8 @@ type Cluster struct {
 // Connect takes "host:port,host:port", and creates the topic unless it exists.
 func Connect(addresses string) (*Cluster, error) {
 	c := &Cluster{}
-	for _, address := range strings.Split(addresses, ",") {
-		node, err := grpc.Dial(address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
+	for address := range strings.SplitSeq(addresses, ",") {
+		node, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
 			// Without keepalive a stream to a node that hangs waits for ever.
 			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))

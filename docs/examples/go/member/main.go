@@ -120,9 +120,7 @@ func (m *member) assign(assignment *pb.GroupMemberResponse_Assignment) {
 	ctx, stop := context.WithCancel(context.Background())
 	m.pieces, m.stop = make(chan piece), stop
 	for _, place := range assignment.Partitions {
-		if place.Offset < 0 { // nothing is committed
-			place.Offset = 0
-		}
+		place.Offset = max(place.Offset, 0) // it is negative if nothing is committed
 		m.topicID, m.positions[place.Partition] = place.TopicId, place.Offset
 		go fetch(ctx, m.cluster, place, m.pieces)
 	}

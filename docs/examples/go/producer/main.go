@@ -14,7 +14,6 @@ import (
 	"strconv"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
 	"payments/cluster"
 	pb "payments/jangada/v1"
@@ -43,7 +42,7 @@ func (p *producer) send(ctx context.Context, partition int32, records ...*pb.Rec
 		Records:       records,
 		ProducerId:    &p.identity.ProducerId,
 		ProducerEpoch: &p.identity.ProducerEpoch,
-		BaseSequence:  proto.Int32(p.sequences[partition]),
+		BaseSequence:  new(p.sequences[partition]),
 	}
 	p.sequences[partition] = (p.sequences[partition] + int32(len(records))) & 0x7fffffff
 	return p.cluster.Call(ctx, func(ctx context.Context, node *grpc.ClientConn) error {
@@ -66,7 +65,7 @@ func run(addresses string, count int) error {
 	if err != nil {
 		return err
 	}
-	for id := 0; id < count; id++ {
+	for id := range count {
 		account := fmt.Sprintf("account-%d", id%10)
 		payment := fmt.Sprintf(`{"id": %d, "account": %q, "cents": %d}`, id, account, 100+id%900)
 		partition := partitionOf([]byte(account), partitions)
