@@ -237,7 +237,7 @@ class MavenClient(Client):
 class JavaClient(MavenClient):
     """clients/java with one version of kafka-clients, which is the end of the client's name in PINNED."""
 
-    PINNED = {"java-3.9": "3.9.1", "java-4": "4.4.0"}
+    PINNED = {"java-3.9": "3.9.2", "java-4": "4.4.0"}
 
     def source(self):
         return CLIENTS_FOLDER / "java"
@@ -305,7 +305,7 @@ class KafkaStreams(Framework):
 
 
 class KafkaConnect(Framework):
-    PINNED = "4.1.0"
+    PINNED = "4.4.0"
 
     def install(self):
         super().install()

@@ -4,11 +4,14 @@
   <groupId>example</groupId>
   <artifactId>payments</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
-      <version>4.1.0</version>
+      <version>4.4.0</version>
     </dependency>
   </dependencies>
 </project>

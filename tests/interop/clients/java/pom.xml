@@ -4,6 +4,7 @@
   <artifactId>interop</artifactId>
   <version>1</version>
   <properties>
+    <maven.compiler.release>25</maven.compiler.release>
     <kafka.version>4.4.0</kafka.version>
   </properties>
   <dependencies>
@@ -16,17 +17,23 @@
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>2.21.7</version>
+      <version>2.23.1</version>
     </dependency>
     <dependency>
       <groupId>org.bitbucket.b_c</groupId>
       <artifactId>jose4j</artifactId>
-      <version>0.9.6</version>
+      <version>0.9.7</version>
+    </dependency>
+    <!-- Kafka brings slf4j-api 1.7, which finds no logger of version 2. -->
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.20</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>
