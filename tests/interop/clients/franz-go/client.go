@@ -149,7 +149,7 @@ func assignment() {
 func timestamps() {
 	check(makeTopic(1) == nil, "the topic was not made")
 	var records []*kgo.Record
-	for i := 0; i < 100; i++ {
+	for i := range 100 {
 		records = append(records, &kgo.Record{Value: []byte(fmt.Sprint(i)), Timestamp: base.Add(time.Duration(i) * time.Second)})
 	}
 	produce(records)
@@ -296,7 +296,7 @@ func near() {
 // See tests/interop/compacted.py.
 func offsets() {
 	end, fetchBytes := int64(must(strconv.Atoi(os.Getenv("END")))), int32(must(strconv.Atoi(os.Getenv("FETCH_BYTES"))))
-	for start := int64(0); start < end; start++ {
+	for start := range end {
 		reader := client(at(0, kgo.NewOffset().At(start)), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 			kgo.FetchMaxPartitionBytes(fetchBytes), kgo.FetchMaxWait(10*time.Millisecond))
 		for offset := int64(-1); offset < end-1; {

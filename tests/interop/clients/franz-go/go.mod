@@ -1,9 +1,9 @@
 module interop
 
-go 1.24
+go 1.27
 
 require (
-	github.com/twmb/franz-go v1.22.3
-	github.com/twmb/franz-go/pkg/kadm v1.20.0
-	golang.org/x/oauth2 v0.30.0
+	github.com/twmb/franz-go v1.22.6
+	github.com/twmb/franz-go/pkg/kadm v1.20.1
+	golang.org/x/oauth2 v0.38.0
 )

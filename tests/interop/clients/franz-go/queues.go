@@ -96,11 +96,9 @@ func queues() {
 	held := take(first.Client, 1)[0]
 	second := newWorker(oneByOne...)
 	var working sync.WaitGroup
-	working.Add(1)
-	go func() {
-		defer working.Done()
+	working.Go(func() {
 		second.settle("5#1")
-	}()
+	})
 	for end := time.Now().Add(6 * time.Second); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
 		held.Ack(kgo.AckRenew)
 		first.commit()

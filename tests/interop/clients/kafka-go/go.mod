@@ -1,5 +1,5 @@
 module interop
 
-go 1.24
+go 1.27
 
 require github.com/segmentio/kafka-go v0.4.51

@@ -1,8 +1,8 @@
 module interop
 
-go 1.24
+go 1.27
 
 require (
 	github.com/IBM/sarama v1.42.1
-	github.com/xdg-go/scram v1.1.2
+	github.com/xdg-go/scram v1.4.1
 )

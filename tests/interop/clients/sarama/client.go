@@ -163,7 +163,7 @@ func assignment() {
 func timestamps() {
 	check(makeTopic(1) == nil, "the topic was not made")
 	var messages []*sarama.ProducerMessage
-	for i := 0; i < 100; i++ {
+	for i := range 100 {
 		messages = append(messages, &sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder(fmt.Sprint(i)),
 			Timestamp: base.Add(time.Duration(i) * time.Second)})
 	}
@@ -335,7 +335,7 @@ func offsets() {
 	config.Consumer.Fetch.Default = fetchBytes
 	config.Consumer.MaxWaitTime = 10 * time.Millisecond
 	consumer := must(sarama.NewConsumer(brokers, config))
-	for start := int64(0); start < end; start++ {
+	for start := range end {
 		partition := must(consumer.ConsumePartition(topic, 0, start))
 		for offset := int64(-1); offset < end-1; {
 			one := <-partition.Messages()
