@@ -6,6 +6,7 @@
 # Without a CLIENT all of them run: scripts/interop.sh --list names them, and the features. Each client is
 # installed into build/interop by the package manager of its language (python3-venv and pip, npm, go, mvn,
 # cargo), in the version that tests/interop/clients pins. A client that cannot be installed here is a skip.
+# The clients are written for Python 3.15, Node.js 26, Go 1.27, Java 25 with Maven 3.10, and Rust 1.100.
 #
 #   --allow-skip     a skip does not fail the run; it is printed as a skip all the same
 #   --feature NAME   only this feature (may be given several times); `queues` includes queues-shared and tools-queues,

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the golden bytes in this folder anew, with the message classes of kafka-clients (3.9 for versions that
-# Kafka 4 dropped; where several have one they must agree). Needs Java 17 and Maven; no test runs it.
+# Kafka 4 dropped; where several have one they must agree). Needs Java 25 and Maven 3.10; no test runs it.
 #
 #   tests/server/kafka/golden/generate.sh [KEY|heads]...
 #
