@@ -8,9 +8,9 @@
 #   --programs  only what builds the two programs and runs the demo: nothing for the tests
 #   --format  also clang-format
 #   --lint    also clang-format and clang-tidy
-#   --docs    also Go, where there is none, and the certificates that it fetches with: the tests of the docs build grpcurl
+#   --docs    also the certificates that Go fetches with, and asks for Go 1.27: the tests of the docs build grpcurl
 #   --browser also Chromium and Selenium, with which the console is tested
-#   --kafka   also Java and Maven, where there are none: bench.sh runs Apache Kafka beside us
+#   --kafka   the same for Java 25 and Maven 3.10: bench.sh runs Apache Kafka beside us
 #   --fuzz    also clang and its libFuzzer, which only scripts/fuzz.sh needs
 #   --package       also what scripts/package.sh packs with
 #   --package-test  also what its --test makes, boots and unpacks systems with
@@ -65,16 +65,17 @@ tools=()  # those that the options ask for; conda's environment has none of them
 check_only=false
 list_only=false
 choose_only=false
+ask_for() { command -v "$1" >/dev/null || say "put $2 on PATH: Debian's is too old" >&2; }
 for argument in "$@"; do
   case "$argument" in
     --programs) ;;
-    --docs) tools+=(ca-certificates); command -v go >/dev/null || tools+=(golang-go) ;;
+    --docs) tools+=(ca-certificates); ask_for go "Go 1.27" ;;
     --browser) tools+=('chromium-headless-shell|chromium-browser' 'chromium-driver|chromium-chromedriver'
       python3-selenium python3-pytest python3-pytest-subtests python3-grpcio python3-protobuf fonts-dejavu-core) ;;
     --kafka)
       tools+=(ca-certificates)
-      command -v java >/dev/null || tools+=(default-jre-headless)
-      command -v mvn >/dev/null || tools+=(maven)
+      ask_for java "Java 25"
+      ask_for mvn "Maven 3.10"
       ;;
     --format) tools+=("${formatter[@]}") ;;
     --lint) tools+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;

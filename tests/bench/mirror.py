@@ -22,7 +22,7 @@ from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, Cluster, free_offset, listens, wait_until
 from tests.mirror.mirroring import Mirror, write_properties
 
-OURS, MIRROR_MAKER = "mirror run", "MirrorMaker 4.1.0"
+OURS, MIRROR_MAKER = "mirror run", "MirrorMaker 4.4.0"
 MIRROR_MAKER_JVM = ("-Xms256M", "-Xmx2G", *rival_kafka.BROKER_JVM[2:])  # as its start script has them
 PARTITIONS = 6
 PARTITIONS_IN_TOPIC = 100
@@ -99,7 +99,7 @@ def peak_mib(pid: int) -> float:
 
 def compare(folder: pathlib.Path, options: argparse.Namespace) -> None:
     kafka_jars = rival_kafka.fetch(options.dir)
-    jars = rival_kafka.fetch(options.dir, "mirror-maker-4.1.0", "mirror-maker-pom.xml")
+    jars = rival_kafka.fetch(options.dir, "mirror-maker-4.4.0", "mirror-maker-pom.xml")
     with rival_kafka.Kafka([folder / "kafka"], free_offset(3), kafka_jars, options.dir) as kafka:
         kafka.start()
         wait_until(lambda: all(map(listens, kafka.ports)), PATIENCE, "Kafka to listen")

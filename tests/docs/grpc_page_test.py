@@ -18,7 +18,7 @@ from tests.docs import topic_with_holes as holes
 from tests.docs import workshop
 
 PAGE = workshop.ROOT / "docs/develop/clients/grpc.md"
-PROJECT = """cmake_minimum_required(VERSION 3.16)
+PROJECT = """cmake_minimum_required(VERSION 3.25...4.4)
 project(page CXX)
 find_package(jangada 0.1 REQUIRED)
 add_executable(page page.cc)
