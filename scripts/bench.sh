@@ -11,7 +11,7 @@
 #   --only queues     only the rows of queues: Java's share consumers in bulk, and with one record at a time
 #   --only grpc       without Apache Kafka: reads and writes over gRPC against the Kafka protocol, in one cluster
 #
-# Needs Java 25 and Maven 3.10, and installs the system's Java or Maven where there is none. Takes about 25
+# Needs Java 25 and Maven 3.10. Takes about 25
 # minutes, 13 GB on each disk, which it frees again, and an otherwise idle machine.
 # Exit: 0 measured, 1 not (or void: the machine was busy), 2 wrong arguments.
 set -euo pipefail
