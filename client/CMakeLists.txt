@@ -57,7 +57,8 @@ jangada_library(jangada_cli COLD
     cli/balance/balance_plan.cc cli/balance/move_window.cc cli/balance/moves.cc
     cli/bench/bench_options.cc cli/command_line.cc cli/commands/acl_command.cc
     cli/commands/balance_command.cc cli/commands/cluster_command.cc cli/commands/cluster_status_command.cc
-    cli/commands/compact_command.cc cli/commands/config_command.cc cli/commands/consume_row.cc cli/commands/erase_command.cc
+    cli/commands/compact_command.cc cli/commands/compact_tombstones.cc
+    cli/commands/config_command.cc cli/commands/consume_row.cc cli/commands/erase_command.cc
     cli/commands/erasing_changes.cc
     cli/commands/group_command.cc cli/commands/join_command.cc cli/commands/listen_command.cc cli/commands/node_command.cc
     cli/commands/login_command.cc cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/profile_command.cc

@@ -23,7 +23,9 @@ void AddGroupLagFamilies(const GrpcStats& stats, bool names_groups, std::vector<
     all.records += group.records;
     all.ms = std::max(all.ms, group.ms);
   }
-  add_sum("jangada_groups", "Consumer groups with committed offsets that this node coordinates.",
+  add_sum("jangada_groups",
+          "Consumer groups with committed offsets that this node coordinates and measures: at most "
+          "1,000.",
           static_cast<double>(stats.groups.size()));
   add_sum(
       "jangada_groups_lag_records",

@@ -306,7 +306,7 @@ Status Node::Impl::Start() {
   const std::string past_runs = identity->Get().IsEmpty() ? std::string() : note.loaded;
   runs = std::make_unique<RunHistory>(past_runs, PresentRun(generations_thread));
   note.save(runs->Encode());
-  log::Info("sized for its limits processors={} memory_bytes={} open_files={} connections={}",
+  log::Info("sized for its limits processors={} memory_bytes={} open_files={} files_for_clients={}",
             allowance.processors, allowance.memory_bytes, descriptors::Limit(),
             descriptors::Current().clients);
   BuildServices(std::move(loaded));

@@ -116,4 +116,8 @@ class RecipesTest(unittest.TestCase):
         self.assertEqual(ledger("read"), "paid by 17\npaid by 18\n")
         self.client.produce("secrets", None, key="18")
         self.assertEqual(ledger("read"), "paid by 17\n")
+        for customer in ("17", "18"):
+            ledger("sign-up", customer)
+        ledger("write", "18", "back again")
+        self.assertEqual(ledger("read"), "paid by 17\nback again\n")
         self.assertFalse([record for record in self.read("ledger", 2) if b"paid by" in record.value])

@@ -7,6 +7,7 @@
 
 #include "base/backoff.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/compact_tombstones.h"
 #include "client/cli/commands/erasing_changes.h"
 #include "client/cli/context.h"
 #include "client/cli/output/compaction_report.h"
@@ -44,9 +45,9 @@ Result<TopicView> TopicNamed(const Context& context, const std::string& name) {
 /// Returns the members that are down. It waits as long as the passes take; --timeout bounds only
 /// the time without a leader.
 Result<std::vector<int32_t>> AwaitPasses(const Context& context, const TopicView& asked,
-                                         const std::map<int32_t, int64_t>& clean_points) {
+                                         const std::map<int32_t, int64_t>& clean_points,
+                                         const StopSignal& stop) {
   const std::string& topic = asked.name;
-  const StopSignal stop;
   Progress bar(context.output);
   int32_t permille = 0;  // partitions shrink as they are cleaned, but the bar never goes back
   int64_t all_led_us = NowUs();
@@ -81,14 +82,16 @@ Status CompactTopic(const Context& context, const CompactOptions& options) {
   TRY_ASSIGN(const auto partitions, PartitionsOf(context, topic, options.partitions));
   TRY_ASSIGN(const TopicView asked, TopicNamed(context, topic));
   if (asked.awaits_compaction) TRY(ConfirmCompaction(context, topic));
+  const StopSignal stop;
   TRY_ASSIGN(const auto clean_points,
-             context.client.CompactTopic(topic, partitions, context.timeout_ms));
+             options.wait ? CompactPastTombstones(context, topic, partitions, stop)
+                          : context.client.CompactTopic(topic, partitions, context.timeout_ms));
   const std::string what = Counted(std::ssize(clean_points), "partition") + " of " + topic;
   if (!options.wait) {
     return Answer(context, json::Compacted(topic, clean_points, false, {}),
                   "compacting " + what + "; `jangada topic describe " + topic + "` shows how far");
   }
-  TRY_ASSIGN(const std::vector<int32_t> absent, AwaitPasses(context, asked, clean_points));
+  TRY_ASSIGN(const std::vector<int32_t> absent, AwaitPasses(context, asked, clean_points, stop));
   const std::string except = absent.size() == 1
                                  ? ", except on node " + JoinNumbers(absent) + ", which is down"
                                  : ", except on nodes " + JoinNumbers(absent) + ", which are down";
@@ -113,7 +116,8 @@ Command CompactTopicRow() {
                   {.names = "--wait",
                    .target = &options->wait,
                    .help = "Return when every replica that answers is compacted, however long that "
-                           "takes; name the nodes that are down, and fail if a pass fails"}},
+                           "takes; name the nodes that are down, and fail if a pass fails, or if a "
+                           "tombstone is still spared after --timeout"}},
       .examples = {{"With a progress bar", "jangada topic compact customers --wait"}},
       .json = R"({"topic": "string", "done": "boolean", "absent_nodes": ["integer"],
  "partitions": [{"partition": "integer", "clean_point": "integer"}]})",

@@ -432,11 +432,9 @@ Command ProduceRow() {
       .more =
           "An acknowledged record is synced to the disks of a majority of its partition's "
           "replicas. Records with one key go to one partition, by --partitioner, and "
-          "keep their order. A tombstone for a compacted topic also goes to every other partition "
-          "that holds its key, unless its line or --partition names one, or --repartition is "
-          "given; "
-          "for that the topic is read once. Batches fit the topic's max.message.bytes; a record "
-          "that is "
+          "keep their order. A tombstone for a compacted topic goes to every partition that holds "
+          "its key, unless its line or --partition names one, or --repartition is given; for that "
+          "the topic is read once. Batches fit the topic's max.message.bytes; a record that is "
           "larger is compressed. The first record that is refused, or not acknowledged within "
           "--timeout, ends "
           "the command, which names its line.",

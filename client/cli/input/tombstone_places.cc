@@ -18,14 +18,18 @@ TombstonePlaces::TombstonePlaces(const Context& context, const ProduceOptions& o
       stop_(stop),
       partitioner_(PartitionerByName(options.partitioner)),
       is_needed_((topic.compacted || topic.awaits_compaction) && topic.partitions.size() > 1 &&
-                 options.partition < 0 && !options.repartition) {}
+                 (options.json || options.null_values) && options.partition < 0 &&
+                 !options.repartition) {}
 
 Result<std::set<int32_t>> TombstonePlaces::PlacesOf(const PlacedRecord& placed, int64_t arrival) {
   const std::optional<std::string>& key = placed.record.key;
   if (!is_needed_ || !key) return std::set<int32_t>();
   if (placed.record.value || placed.partition) {
     // The topic may not have this record yet when a later line deletes its key.
-    if (placed.record.value && placed.partition) index_.Add(*key, *placed.partition);
+    const auto count = static_cast<int32_t>(topic_.partitions.size());
+    const auto place =
+        placed.partition ? placed.partition : PartitionByKey(partitioner_, key, count);
+    if (place) index_.Add(*key, *place);
     return std::set<int32_t>();
   }
   if (std::exchange(read_for_arrival_, arrival) != arrival) {
@@ -38,10 +42,8 @@ Result<std::set<int32_t>> TombstonePlaces::PlacesOf(const PlacedRecord& placed, 
     }
     TRY(read);
   }
-  std::set<int32_t> places = index_.PartitionsOf(*key);
-  const auto count = static_cast<int32_t>(topic_.partitions.size());
-  if (const auto by_key = PartitionByKey(partitioner_, key, count)) places.insert(*by_key);
-  return places;
+  // A tombstone anywhere else would hide the key's next value from a reader of the whole topic.
+  return index_.PartitionsOf(*key);
 }
 
 /// The records of open transactions count, since those may yet commit.
@@ -53,7 +55,7 @@ Status TombstonePlaces::ReadNewRecords() {
   }
   return ReadRecords(context_, options, ranges, /*from_beginning=*/true, stop_,
                      [this](const TopicPartition& where, const Record& record) {
-                       if (record.key && record.value) index_.Add(*record.key, where.partition);
+                       if (record.key) index_.Add(*record.key, where.partition);
                      });
 }
 

@@ -4,11 +4,12 @@
   ledger_worker.py NODE[,NODE...] sign-up CUSTOMER | write CUSTOMER TEXT | read
 """
 
+import contextlib
 import sys
 from collections.abc import Iterator
 
 import jangada
-from cryptography.fernet import Fernet
+from cryptography.fernet import Fernet, InvalidToken
 
 
 def secrets_of(client: jangada.Client) -> dict[bytes | None, Fernet]:
@@ -17,7 +18,8 @@ def secrets_of(client: jangada.Client) -> dict[bytes | None, Fernet]:
 
 
 def sign_up(client: jangada.Client, customer: bytes) -> None:
-    client.produce("secrets", Fernet.generate_key(), key=customer)  # only once for each customer
+    if customer not in secrets_of(client):  # a second secret would erase the customer's entries
+        client.produce("secrets", Fernet.generate_key(), key=customer)
 
 
 def write(client: jangada.Client, secret: Fernet, customer: bytes, entry: bytes) -> None:
@@ -28,7 +30,8 @@ def read(client: jangada.Client) -> Iterator[bytes]:
     secrets = secrets_of(client)
     for record in client.consume("ledger"):
         if record.key in secrets and record.value:  # otherwise the customer was erased
-            yield secrets[record.key].decrypt(record.value)
+            with contextlib.suppress(InvalidToken):  # erased, and signed up again later
+                yield secrets[record.key].decrypt(record.value)
 
 
 nodes, command, *words = sys.argv[1:]

@@ -86,7 +86,7 @@ std::optional<Acquirer::Candidate> Acquirer::ChooseOrdinary() const {
     available = table.FirstAvailableFrom(from);
   if (available != nullptr) return CandidateOf(*available);
   if (table.next() < from || table.next() >= visible.end || IsFull()) return std::nullopt;
-  if (order_ && !order_->TakesNewRecords()) return std::nullopt;
+  if (order_ && order_->has_unread_keys()) return std::nullopt;
   return Candidate{.offsets = {table.next(), visible.end}, .is_new = true};
 }
 

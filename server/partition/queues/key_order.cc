@@ -54,9 +54,12 @@ OffsetRange KeyOrder::AdmitNew(OffsetRange offsets, const UnpackedBatch& batch) 
     const bool must_wait = lines_.FirstOf(*key).has_value();
     if (must_wait && offset > offsets.first) return {offsets.first, offset};
     lines_.Add(offset, *key);
-    if (!must_wait) continue;
-    core_.table.Hold({offset, offset + 1});
-    return {};
+    if (must_wait) {
+      core_.table.Hold({offset, offset + 1});
+      return {};
+    }
+    // The next leader reads no more keys than this, and must find those of all begun records.
+    if (lines_.records() >= kMaxRecords) return {offsets.first, offset + 1};
   }
   return offsets;
 }

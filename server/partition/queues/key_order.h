@@ -34,7 +34,7 @@ class KeyOrder {
 
   /// A locked record whose key is unknown may have any key, so nothing is delivered beside it.
   bool holds_all() const { return !unread_locks_.empty(); }
-  bool TakesNewRecords() const { return unread_.empty() && !IsFull(); }
+  bool has_unread_keys() const { return !unread_.empty(); }
   bool IsFull() const;
   /// Names the longest line. Empty if few of the unfinished records wait for their keys.
   std::string DescribeLongestLine() const;

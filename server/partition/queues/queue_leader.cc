@@ -137,9 +137,9 @@ QueueBacklog QueueLeader::Backlog() {
     backlog.stall_reason = stall_reason;
     backlog.stall_detail = std::move(detail);
   };
-  if (acquirer_.IsFull() && core_.table.next() < core_.end_offset()) {
-    report_stall(QueueStallReason::kFull, acquirer_.WhyFull());
-  }
+  const bool has_more =
+      core_.table.next() < core_.end_offset() || (order_ && order_->has_unread_keys());
+  if (has_more && acquirer_.IsFull()) report_stall(QueueStallReason::kFull, acquirer_.WhyFull());
   report_stall(QueueStallReason::kDeadLetters, dead_letter_writer_.stall_reason());
   report_stall(QueueStallReason::kDamaged, acquirer_.damage());
   report_stall(QueueStallReason::kBucket, acquirer_.fallback().stall_reason());

@@ -52,11 +52,32 @@ class KeysTest(unittest.TestCase):
         self.produce(tombstones(KEYS[1:10]))
         self.produce(tombstones(KEYS[10:]), "--transaction")
         self.assertEqual(self.latest_keys(), ["0", "0"])
-        self.assertLessEqual(sum(record.value is None for record in self.client.consume(self.topic)), 3 * 19)
+        self.produce(tombstones(KEYS[1:]))
+        places = {(int(record.key), record.partition) for record in self.client.consume(self.topic)}
+        self.assertEqual(places, {(key, (key + n) % 6) for key in range(20) for n in (0, 1)})
+
+    def test_compact_waits_for_the_transaction_before_a_tombstone_and_fails_if_that_stays_open(self):
+        self.client.produce(self.topic, "secret", key="k", partition=0)
+        with jangada.Producer(self.client, transactional_id=self.topic) as producer, producer.transaction():
+            producer.send(self.topic, "pending", key="other", partition=0).result()
+            self.cluster.run("topic", "compact", self.topic, "--wait")
+            self.produce(tombstones(["k"]))
+            with self.assertRaisesRegex(RuntimeError, "tombstone at offset 2 .* open transaction"):
+                self.cluster.run("topic", "compact", self.topic, "--wait", "--timeout", "5s")
+        self.cluster.run("topic", "compact", self.topic, "--wait")
+        self.assertEqual([record.value for record in self.client.consume(self.topic)], [b"pending", None])
+
+    def test_compact_fails_while_the_least_lag_spares_a_tombstone(self):
+        self.cluster.run("topic", "alter", self.topic, "--set", "min.compaction.lag.ms=86400000")
+        self.client.produce(self.topic, "secret", key="k")
+        self.produce(tombstones(["k"]))
+        with self.assertRaisesRegex(RuntimeError, "tombstone at offset 1 .*min.compaction.lag.ms"):
+            self.cluster.run("topic", "compact", self.topic, "--wait", "--timeout", "5s")
 
     def test_the_lines_of_one_input_take_effect_in_their_order(self):
         placed = [{"key": key, "value": "old", "partition": int(key) % 6} for key in KEYS]
-        self.produce(lines_of(*placed) + tombstones(KEYS) + lines_of(placed[3], {"key": "4", "value": "new"}))
+        by_key = [{"key": key, "value": "old"} for key in KEYS]
+        self.produce(lines_of(*placed, *by_key) + tombstones(KEYS) + lines_of(placed[3], {"key": "4", "value": "new"}))
         self.assertEqual(sorted(self.latest_keys()), ["3", "4"])
 
     def test_a_tombstone_reaches_the_record_of_an_open_transaction(self):

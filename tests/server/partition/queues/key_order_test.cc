@@ -256,6 +256,33 @@ TEST(KeyOrder, AtItsLimitThePartitionTakesNoNewRecordsAndNamesTheKeysOffset) {
   EXPECT_EQ(TakeAll(queue), (Offsets{2, KeyOrder::kMaxRecords + 1}));
 }
 
+TEST(KeyOrder, ItBeginsNoMoreRecordsThanTheNextLeaderTakesOver) {
+  QueueCluster queue(Ordered());
+  constexpr auto kLast = static_cast<int64_t>(KeyOrder::kMaxRecords) - 1;
+  for (int64_t added = 0; added < kLast; added += 11'111) Add(queue, std::string(11'111, 'a'));
+  Add(queue, "bc-");
+  EXPECT_EQ(TakeAll(queue), (Offsets{0, kLast}));
+  Settle(queue, {0, kLast}, kRelease);
+  MoveLeader(queue);
+  EXPECT_EQ(TakeAll(queue), (Offsets{0, kLast}));
+}
+
+TEST(KeyOrder, ANewLeaderWithoutRoomForTheKeysSaysSo) {
+  QueueCluster queue(Ordered());
+  for (int batch = 0; batch < 3; ++batch) Add(queue, std::string(10'000, 'a'));
+  ASSERT_EQ(TakeAll(queue), Offsets{0});
+  Add(queue, "b");
+  ASSERT_EQ(TakeAll(queue), Offsets{30'000});
+  Settle(queue, {30'000}, kRelease);
+  for (const int32_t node : {1, 2, 3}) {
+    server::queues::RunBudget& budget = queue.partition(node).core().options().queue_memory->runs;
+    budget.Change("", 0, budget.limit());
+  }
+  MoveLeader(queue);
+  EXPECT_THAT(TakeAll(queue), ::testing::Not(::testing::Contains(30'000)));
+  EXPECT_EQ(queue.Backlog().stall_reason, server::QueueStallReason::kFull);
+}
+
 TEST(KeyOrder, ItsLinesCountAgainstTheNodesBudget) {
   QueueCluster queue(Ordered());
   server::queues::RunBudget& budget =
