@@ -178,6 +178,15 @@ size_t Assessment::CountTakingPart() const {
       std::ranges::count_if(nodes, [](const auto& node) { return node.second.takes_part; }));
 }
 
+bool Assessment::HasMajority() const {
+  const auto& voters = view.controller_voters();
+  if (voters.empty()) return 2 * CountTakingPart() > nodes.size();
+  const auto takes_part = [this](int32_t id) {
+    return nodes.contains(id) && nodes.at(id).takes_part;
+  };
+  return 2 * std::ranges::count_if(voters, takes_part) > voters.size();
+}
+
 v1::PartitionCounts Assessment::Counts() const {
   v1::PartitionCounts counts;
   for (const PartitionFacts& facts : partitions) {

@@ -63,7 +63,8 @@ struct Assessment {
 
   Nodes NodesIn(NodeState state) const;
   size_t CountTakingPart() const;
-  bool HasMajority() const { return 2 * CountTakingPart() > nodes.size(); }
+  /// Of the controller's voters; of all nodes where the asked one does not name them.
+  bool HasMajority() const;
   v1::PartitionCounts Counts() const;
 };
 

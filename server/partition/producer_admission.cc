@@ -15,8 +15,9 @@ constexpr troubles::Trouble kProducersRefused{
         "a replica of their partition has no memory for more, so they wait until others have been "
         "idle for 15 minutes",
     .next =
-        "let applications keep their producers instead of making one for each request, or give the "
-        "nodes more memory"};
+        "let applications keep their producers instead of making one for each request, purge such "
+        "a "
+        "topic from the trash, or give the nodes more memory"};
 
 }  // namespace
 

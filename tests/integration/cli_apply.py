@@ -211,6 +211,18 @@ class ApplyOnThreeNodesTest(ApplyCase):
         wait_until(lambda: self.cli.run("apply", self.file(text), "--dry-run").code == 0, PATIENCE, "no drift")
         self.assertEqual(self.described(topic)["replicas"], 3)
 
+    def test_replicas_that_are_still_being_copied_are_a_difference(self):
+        cluster = self.enterContext(Cluster(nodes=2, settings=SETTINGS))
+        self.cli = Cli(cluster.addresses())
+        cluster.run("topic", "create", "slow", "--replicas", "1")
+        lines = ("x" * 10_000 + "\n") * 1000
+        subprocess.run([*cluster.command(), "produce", "slow"], input=lines, text=True, check=True)
+        file = self.file("topics: {slow: {replicas: 2}}")
+        with subprocess.Popen([*cluster.command(), "apply", file, "--rate", "100kB"]) as interrupted:
+            wait_until(lambda: self.described("slow")["replicas"] == 2, PATIENCE, "the move to begin")
+            interrupted.kill()
+        self.assertIn("replicas (not in all partitions) -> 2", self.cli.run("apply", file, "--dry-run").out)
+
 
 class ApplyWithRightsTest(ApplyCase):
     def test_a_team_needs_rights_only_for_what_its_file_has(self):

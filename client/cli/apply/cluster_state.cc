@@ -6,6 +6,7 @@
 #include "client/admin/queues.h"
 #include "client/cli/apply/manifest.h"
 #include "client/cli/input/internal_topics.h"
+#include "client/cli/output/partition_report.h"
 #include "server/cluster/topic_config.h"
 
 namespace jangada::client::apply {
@@ -41,6 +42,19 @@ bool HasReplicas(const TopicView& topic, int32_t replicas) {
          std::ranges::all_of(topic.partitions, [replicas](const TopicView::Partition& one) {
            return std::ssize(one.replicas) == replicas;
          });
+}
+
+Result<std::set<std::string>> TopicsWithUnfinishedReplicas(const Context& context,
+                                                           const std::vector<std::string>& topics) {
+  std::set<std::string> unfinished;
+  if (topics.empty()) return unfinished;
+  TRY_ASSIGN(const auto states, context.client.DescribePartitions(topics, context.timeout_ms));
+  for (const PartitionStateView& state : states) {
+    if (state.reassigning && VotersOf(state).size() != state.desired_replicas.size()) {
+      unfinished.insert(state.where.topic);
+    }
+  }
+  return unfinished;
 }
 
 Result<v1::DescribeQueueResponse> PresentQueue(const Context& context, const std::string& name) {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "client/cli/context.h"
 #include "client/cli/input/setting_units.h"
@@ -20,6 +22,10 @@ Status CheckSettingsAreVisible(const TopicView& topic);
 
 /// False while a change of their number is half done, or after a node was removed.
 bool HasReplicas(const TopicView& topic, int32_t replicas);
+
+/// Those of the topics in which a partition is still on its way to another number of replicas.
+Result<std::set<std::string>> TopicsWithUnfinishedReplicas(const Context& context,
+                                                           const std::vector<std::string>& topics);
 
 /// An empty description if there is no such queue.
 Result<v1::DescribeQueueResponse> PresentQueue(const Context& context, const std::string& name);

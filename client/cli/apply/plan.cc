@@ -7,6 +7,7 @@
 
 #include "base/invalid.h"
 #include "client/admin/preview.h"
+#include "client/admin/queues.h"
 #include "client/cli/apply/cluster_state.h"
 #include "client/cli/apply/yaml_fields.h"
 #include "client/cli/commands/queue_command.h"
@@ -85,11 +86,12 @@ Status CheckTopicChange(const WantedTopic& missing, const TopicView& present) {
       server::EffectiveMinInsyncReplicas(config.min_insync_replicas, replicas), replicas);
 }
 
-Status PlanTopicChange(WantedTopic topic, const TopicView& present, Plan& plan) {
+Status PlanTopicChange(WantedTopic topic, const TopicView& present, bool lacks_replicas,
+                       Plan& plan) {
   if (!topic.settings.empty()) TRY(CheckSettingsAreVisible(present));
   Difference difference{topic.line, false, "topic", topic.name};
   if (topic.partitions == std::ssize(present.partitions)) topic.partitions = 0;
-  if (HasReplicas(present, topic.replicas)) topic.replicas = 0;
+  if (HasReplicas(present, topic.replicas) && !lacks_replicas) topic.replicas = 0;
   if (topic.partitions > 0) {
     difference.details.push_back(Detail("partitions", std::to_string(present.partitions.size()),
                                         std::to_string(topic.partitions)));
@@ -139,9 +141,8 @@ Status CheckQueueChange(const WantedQueue& missing, const v1::DescribeQueueRespo
   return Invalid("the topic " + letters + " is compacted, and would lose dead letters");
 }
 
-Status PlanQueue(const Context& context, WantedQueue queue, const FutureTopics& topics,
-                 Plan& plan) {
-  TRY_ASSIGN(const v1::DescribeQueueResponse present, PresentQueue(context, queue.name));
+Status PlanQueue(WantedQueue queue, const v1::DescribeQueueResponse& present,
+                 const FutureTopics& topics, Plan& plan) {
   Difference difference{queue.line, present.settings().empty(), "queue", queue.name};
   std::set<std::string> read = TopicsReadBy(present);
   std::erase_if(queue.topics, [&read](const std::string& one) { return !read.insert(one).second; });
@@ -173,23 +174,43 @@ Status CheckNoGroupHasTheirName(const Context& context, const std::vector<Wanted
   return {};
 }
 
+Status PlanQueues(const Context& context, const Manifest& manifest, const FutureTopics& topics,
+                  Plan& plan) {
+  if (manifest.queues.empty()) return {};
+  // A node takes half a second to say that it has no such queue.
+  TRY_ASSIGN(const auto listed, (QueueCalls{context.client, context.timeout_ms}.List()));
+  std::set<std::string> names;
+  for (const auto& entry : listed.queues()) names.insert(entry.queue());
+  for (const WantedQueue& queue : manifest.queues) {
+    Result<v1::DescribeQueueResponse> present = v1::DescribeQueueResponse();
+    if (names.contains(queue.name)) present = PresentQueue(context, queue.name);
+    if (!present.ok()) return AtLine(queue.line, present.error());
+    const Status planned = PlanQueue(queue, *present, topics, plan);
+    if (!planned.ok()) return AtLine(queue.line, planned.error());
+  }
+  return CheckNoGroupHasTheirName(context, plan.queues);
+}
+
 Status PlanTopicsAndQueues(const Context& context, const Manifest& manifest, Plan& plan) {
   if (manifest.topics.empty() && manifest.queues.empty()) return {};
   TRY_ASSIGN(const TopicsByName present, PresentTopics(context));
+  std::vector<std::string> with_replicas;
+  for (const WantedTopic& topic : manifest.topics) {
+    if (topic.replicas > 0 && present.contains(topic.name)) with_replicas.push_back(topic.name);
+  }
+  TRY_ASSIGN(const auto unfinished, TopicsWithUnfinishedReplicas(context, with_replicas));
   FutureTopics future;
   for (const auto& [name, topic] : present) future[name] = topic.configs;
   for (const WantedTopic& topic : manifest.topics) {
     const auto found = present.find(topic.name);
-    const Status planned = found == present.end() ? PlanNewTopic(context, topic, plan)
-                                                  : PlanTopicChange(topic, found->second, plan);
+    const Status planned =
+        found == present.end()
+            ? PlanNewTopic(context, topic, plan)
+            : PlanTopicChange(topic, found->second, unfinished.contains(topic.name), plan);
     if (!planned.ok()) return AtLine(topic.line, planned.error());
     future[topic.name] = Overlaid(topic.settings, future[topic.name]);
   }
-  for (const WantedQueue& queue : manifest.queues) {
-    const Status planned = PlanQueue(context, queue, future, plan);
-    if (!planned.ok()) return AtLine(queue.line, planned.error());
-  }
-  return CheckNoGroupHasTheirName(context, plan.queues);
+  return PlanQueues(context, manifest, future, plan);
 }
 
 // ---- ACLs and quotas ----

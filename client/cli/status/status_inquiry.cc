@@ -95,6 +95,7 @@ class Inquiry {
     // A node that has not loaded its users yet answers kUnavailable.
     const bool turned_away =
         failure.error.code == ErrorCode::kPermissionDenied ||
+        failure.error.code == ErrorCode::kThrottled ||
         (failure.error.code == ErrorCode::kUnavailable && !failure.disconnected);
     if (!turned_away) return {.caller_reach = diagnosis::ReachOfFailure(failure.error.message)};
     *refusal = failure.error;

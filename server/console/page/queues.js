@@ -63,6 +63,7 @@ export const troublesOf = ({ causes, silent }) =>
 
 export function queueState(total, workers) {
   const troubles = troublesOf(total);
+  if (total.silent > 0) return troubles; // the workers may be at the nodes that did not answer
   if (workers === 0) return [troubles, badge(total.waiting > 0 ? "warning" : "muted", "no workers")];
   if (troubles.length > 0) return troubles;
   if (total.oldest_age_ms >= BEHIND_MS) return badge("notice", `${duration(total.oldest_age_ms)} behind`);
@@ -73,7 +74,7 @@ export function queueState(total, workers) {
 export const QUEUE_COLUMNS = [
   { title: "Queue", cell: (row) => link("queues", row.queue), sort: (row) => row.queue },
   { title: "State", wide: true, cell: (row) => queueState(row, row.workers) },
-  { title: "Workers", number: true, cell: (row) => count(row.workers), sort: (row) => row.workers },
+  figureColumn("Workers", "workers", count),
   ...BACKLOG_COLUMNS,
 ];
 

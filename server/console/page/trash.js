@@ -1,9 +1,11 @@
 // Deleting a topic, and the list of deleted topics that can still be brought back.
 
-import { call } from "./api.js";
+import { call, describePartitions } from "./api.js";
 import { button, h, route, show } from "./dom.js";
 import { input, openDialog } from "./form.js";
 import { count, dateTime, duration, plural } from "./format.js";
+import { offsetCount } from "./partitions.js";
+import { isAboutAsShown } from "./preview.js";
 import { Table } from "./table.js";
 
 /** `offsets`: how many it holds, if that is known. */
@@ -25,6 +27,11 @@ export function deleteTopic(name, offsets) {
     fields: [input("Type the topic's name to confirm", "name", { required: true })],
     action: "Delete",
     danger: true,
+    async check() {
+      const now = offsets === undefined ? undefined : offsetCount(await describePartitions([name]));
+      if (now === undefined || isAboutAsShown(now, offsets)) return;
+      throw new Error(`It holds up to ${plural(now, "record")} now, so it was not deleted. Cancel, and look again.`);
+    },
     next: () => route("topics"),
     async submit(values) {
       if (values.name !== name) throw new Error(`Type ${name} to delete the topic.`);

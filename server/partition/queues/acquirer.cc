@@ -47,11 +47,13 @@ bool Acquirer::IsFull() const {
 
 std::string Acquirer::WhyFull() const {
   std::string cause = order_ ? order_->DescribeLongestLine() : "";
+  if (!core_.memory().runs.HasRoom(core_.owner)) {
+    return "too many records are delayed, or wait for another attempt or for their keys, on the "
+           "node and in its trash" +
+           core_.memory().runs.LargestHolder() + (cause.empty() ? "" : "; here " + cause);
+  }
   if (!cause.empty()) return cause;
   cause = "too many records are delayed or wait for another attempt";
-  if (!core_.memory().runs.HasRoom(core_.owner)) {
-    return cause + " on the node" + core_.memory().runs.LargestHolder();
-  }
   if (core_.partition_runs.HasRoom(core_.owner)) return cause;
   return cause + " in the partition's queues" + core_.partition_runs.LargestHolder();
 }

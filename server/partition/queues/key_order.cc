@@ -101,7 +101,7 @@ void KeyOrder::Poll() {
   }
   core_.memory().runs.Change(core_.owner, std::exchange(charged_, lines_.records()),
                              lines_.records());
-  if (reader_.is_busy()) return;
+  if (reader_.is_busy() || core_.partition.in_trash()) return;
   holds_all() ? ReadLocks() : ReadUnfinished();
 }
 

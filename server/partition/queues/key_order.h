@@ -34,6 +34,7 @@ class KeyOrder {
 
   /// A locked record whose key is unknown may have any key, so nothing is delivered beside it.
   bool holds_all() const { return !unread_locks_.empty(); }
+  bool has_lines() const { return lines_.records() > 0; }
   bool has_unread_keys() const { return !unread_.empty(); }
   bool IsFull() const;
   /// Names the longest line. Empty if few of the unfinished records wait for their keys.

@@ -34,6 +34,7 @@ QueueLeader::~QueueLeader() {
 void QueueLeader::Update(const QueueInfo& queue) {
   const QueueConfig& config = queue.config;
   core_.letter_writer = queue.letter_writer;
+  if (order_) SchedulePoll();  // a topic that leaves the trash has its keys read again
   if (config == core_.config) return;
   if (core_.config.heeds_deliver_at && !config.heeds_deliver_at) core_.table.IgnoreDueDates();
   const bool changes_lines = core_.config.heeds_deliver_at != config.heeds_deliver_at;
@@ -74,6 +75,8 @@ void QueueLeader::OnLogChanged() {
 
 void QueueLeader::OnTrashed() {
   core_.table.UnlockAll();
+  if (order_ && order_->has_lines())
+    RestartOrder();  // which frees their share of the node's budget
   SchedulePoll();
 }
 

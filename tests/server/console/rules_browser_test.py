@@ -81,6 +81,27 @@ class RulesConsoleTest(RulesCase):
         self.asked("It may delete all records of held")
         self.assertEqual(self.described("held").configs, {})
 
+    def test_a_question_is_asked_again_if_more_records_would_go_than_it_has_shown(self) -> None:
+        self.topic("filling")
+        self.produce("filling", 3)
+        self.open("topics/filling/settings")
+        self.page.press("Delete topic")
+        self.produce("filling", 7)
+        self.page.fill("Type the topic's name to confirm", "filling")
+        self.page.press("Delete")
+        self.page.expect("dialog .error", "It holds up to 10 records now")
+        self.page.press("Cancel")
+        self.page.expect_all("dialog", [])
+        self.change_setting("retention.ms", "10s")
+        self.asked("about 10 of its 10 records")
+        self.produce("filling", 90)
+        self.page.fill("Type the topic's name to confirm", "filling")
+        self.page.press("Delete records")
+        self.asked("about 100 of its 100 records")
+        self.assertEqual(self.described("filling").configs, {})
+        self.page.press("Delete records")
+        self.page.expect("#toast", "retention.ms is now")
+
     def test_a_setting_that_is_cancelled_during_its_preview_is_not_saved(self) -> None:
         self.topic("cancelled")
         self.open("topics/cancelled/settings")

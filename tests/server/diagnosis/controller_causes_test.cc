@@ -11,7 +11,8 @@ namespace {
 
 /// Node 1 leads the controller, and is asked. Each letter of `racks` is a node in that rack.
 v1::GetStatusResponse StatusWithVoters(const std::string& racks, const std::vector<int32_t>& voters,
-                                       const std::set<int32_t>& down = {}) {
+                                       const std::set<int32_t>& down = {},
+                                       v1::Reach reach = v1::REACH_REFUSED) {
   Evidence evidence;
   v1::NodeReport& view = evidence.view;
   view.set_node_id(1);
@@ -27,7 +28,7 @@ v1::GetStatusResponse StatusWithVoters(const std::string& racks, const std::vect
     member.set_connected(!down.contains(id));
     if (!down.contains(id)) continue;
     member.set_unheard_for_ms(20'000);
-    evidence.probes[id] = {.reach = v1::REACH_REFUSED};
+    evidence.probes[id] = {.reach = reach};
   }
   return Diagnose(evidence);
 }
@@ -38,6 +39,15 @@ TEST(ControllerCauses, TheNodesThatAreDownAreSaidToLeaveTheControllerNoVoterToSp
   EXPECT_EQ(StatusWithVoters("aaaaaaa", {1, 2, 3, 4, 5}, {4, 5}).causes().at(0).impact(),
             "the controller stops if one more of nodes 1, 2 and 3 fails");
   EXPECT_EQ(StatusWithVoters("aaaaaaa", {1, 2, 3, 4, 5}, {5, 6}).causes().at(0).impact(), "");
+}
+
+TEST(ControllerCauses, OnlyItsVotersCountForTheClustersMajority) {
+  const auto blames_itself = [](const std::set<int32_t>& silent) {
+    const auto status = StatusWithVoters("aaaa", {1, 2, 3}, silent, v1::REACH_SILENT);
+    return status.causes().at(0).next().contains("may be cut off itself");
+  };
+  EXPECT_FALSE(blames_itself({3, 4}));
+  EXPECT_TRUE(blames_itself({2, 3}));
 }
 
 TEST(ControllerCauses, ARackWithAMajorityOfTheVotersIsANoticeAmongThreeRacksOrMore) {

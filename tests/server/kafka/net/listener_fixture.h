@@ -172,6 +172,7 @@ class KafkaListener : public DispatchFixture {
     FetchRequest fetch{.max_bytes = 50 << 20};
     fetch.topics = {{.name = "t", .partitions = {{.index = 0, .max_bytes = 50 << 20}}}};
     ASSERT_TRUE(client.Send(EncodeRequest(fetch, 11)));
+    ASSERT_FALSE(client.IsQuiet(seconds(120))) << "once its reply begins, the fetch has its room";
   }
 
   /// Another fetch from the clients' address finds no room.

@@ -283,6 +283,22 @@ TEST(KeyOrder, ANewLeaderWithoutRoomForTheKeysSaysSo) {
   EXPECT_EQ(queue.Backlog().stall_reason, server::QueueStallReason::kFull);
 }
 
+TEST(KeyOrder, ATopicInTheTrashFreesItsLinesAndKeepsItsOrder) {
+  QueueCluster queue(Ordered());
+  Add(queue, std::string(1'000, 'a') + "b");
+  ASSERT_EQ(TakeAll(queue), (Offsets{0, 1'000}));
+  server::queues::RunBudget& budget =
+      queue.partition(queue.Leader()).core().options().queue_memory->runs;
+  budget.Change("", 0, budget.limit() - 500);
+  ASSERT_FALSE(budget.HasRoom(""));
+  queue.partition(queue.Leader()).UpdateTopic("topic", /*in_trash=*/true);
+  queue.RunFor(TestCluster::kSecond);
+  EXPECT_TRUE(budget.HasRoom(""));
+  budget.Change("", budget.limit() - 500, 0);
+  queue.partition(queue.Leader()).UpdateTopic("topic", /*in_trash=*/false);
+  EXPECT_EQ(TakeAll(queue), (Offsets{0, 1'000}));
+}
+
 TEST(KeyOrder, ItsLinesCountAgainstTheNodesBudget) {
   QueueCluster queue(Ordered());
   server::queues::RunBudget& budget =
