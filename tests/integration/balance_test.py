@@ -183,7 +183,7 @@ class ShrinkTest(ClusterTest):
     def test_a_refused_number_leaves_the_topic_as_it_was(self) -> None:
         self.begin(3)
         self.ask("topic create t --partitions 3 --config min.insync.replicas=2")
-        for numbers in ("--replicas 1", "--replicas 4", "--replicas 2 --partitions 1", "--partitions 3",
+        for numbers in ("--replicas 1", "--replicas 4", "--replicas 2 --partitions 1", "--partitions 2",
                         "--replicas 2 --partitions 10001"):
             self.ask(f"topic alter t --set retention.ms=123456789 {numbers}", 2)
             self.assertNotIn("123456789", self.ask("topic describe t -o json"))

@@ -64,7 +64,7 @@ QueueBacklog BacklogTracker::Backlog() const {
                        .lost_total = applied.lost_total,
                        .lost_ago_ms = lost_us_ ? (now.us - *lost_us_) / 1000 : -1};
   backlog.held_back = std::max<int64_t>(
-      0, core_.partition.state().records_end_offset() - std::max(core_.end_offset(), table.next()));
+      0, core_.partition.state().high_watermark() - std::max(core_.end_offset(), table.next()));
   backlog.behind_key = table.records(RecordState::kBehindKey);
   backlog.has_workers =
       backlog.in_flight > 0 || (asked_us_ && now.us - *asked_us_ < kWorkersRememberedUs);

@@ -37,7 +37,7 @@ class StatesTest(page_case.PageCase):
         self.dying_queue("owing")
         self.open("queues/owing")
         self.page.expect("td[data-title=Dead]", "0 and 2 dying")
-        self.assertEqual(self.page.visible("h1 ~ * button"), ["Delete queue"])
+        self.assertEqual(self.page.visible("h1 ~ * button"), ["Keep key order", "Delete queue"])
 
     def test_views_forget_what_the_user_may_no_longer_see(self) -> None:
         page = self.page
