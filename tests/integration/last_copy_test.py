@@ -1,5 +1,6 @@
 """What has one copy left, or none: the program never destroys it, and an operator gives up no more than is lost."""
 
+import json
 import re
 import subprocess
 
@@ -132,7 +133,7 @@ class LastCopyTest(DamageCase):
         self.cluster.wipe(2, 3)
         self.cluster.start(1, wait=False)
         self.eventually(lambda: self.jangada("recover", "--save", self.plan).returncode == 0, "a plan")
-        groups = self.json("recover")["groups"]
+        groups = json.loads(self.jangada("recover", "-o", "json").stdout)["groups"]  # it also warns of revived users
         self.assertEqual([group["damaged_entries"] for group in groups if group["topic"] == "large"], [1])
         self.do("recover", "--apply", self.plan, "--yes")
         self.eventually(lambda: self.jangada("recover", "--give-up", "large", "--save", self.plan).returncode == 0,
