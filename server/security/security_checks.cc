@@ -95,13 +95,16 @@ std::string Security::WhyNoUserIsNamed(std::string_view name) const {
     return "the user's name " + quoted + " begins or ends with a blank; remove it";
   }
   if (name.ends_with('*')) return quoted + " is no pattern; name one user";
-  // Without a prefix, a provider's tokens may give any name.
+  // Without a prefix, a provider's tokens may give any name. That of a provider's group is a slip.
+  const bool is_group =
+      name.starts_with(kGroupType) &&
+      impl_->token_names.IsReserved(name.substr(std::string_view(kGroupType).size()));
   const bool is_of_provider =
       impl_->token_names.IsReserved(name) ||
       std::ranges::count(impl_->options.issuers, "", &IssuerConfig::prefix) > 0;
   for (const std::string_view type : {kUserType, kGroupType}) {
     const std::string_view start = name.substr(0, type.size());
-    if (is_of_provider || !EqualsIgnoringCase(start, type)) continue;
+    if ((is_of_provider && !is_group) || !EqualsIgnoringCase(start, type)) continue;
     return "no user is named " + quoted + "; leave out '" + std::string(start) + "'";
   }
   return impl_->SubjectMistake(UserPrincipal(name)).value_or("");

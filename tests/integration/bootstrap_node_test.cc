@@ -53,6 +53,7 @@ std::vector<NamedCall> PublicCalls(const std::string& address_of_2) {
       CLIENT_CALL(ListTopics, kMs),
       CLIENT_CALL(DescribeTopics, {"t"}, kMs),
       CLIENT_CALL(AlterTopicConfigs, "u", {.set = {{"retention.ms", "3600000"}}}, kMs),
+      CLIENT_CALL(AlterQueueConfigs, "q", {.set = {{"share.delivery.count.limit", "3"}}}, kMs),
       CLIENT_CALL(CreatePartitions, "u", 2, kMs),
       CLIENT_CALL(DeleteTopic, "u", kMs),
       CLIENT_CALL(DeleteRecords, {"t", 0}, 0, kMs),

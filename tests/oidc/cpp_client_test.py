@@ -153,4 +153,6 @@ class CppClientTest(CommandLineCase):
         self.refused("User:oidc:bob", *produce)
         self.assertIn("deny", self.cluster.run("acl", "list", "User:oidc:bob"))
         self.assertIn("deleted 4 ACLs", self.cluster.run("acl", "delete", "oidc:bob", "Group:oidc:pay"))
-        self.refused("Group:oidc:NAME", "acl", "allow", "group:pay", "--producer", "--topic", "t", code=2)
+        ran = self.cluster.run_as(self.cluster.admin, "acl", "allow", "group:pay", "--producer", "--topic", "t")
+        self.assertEqual(ran.returncode, 2)
+        self.assertIn("Group:oidc:", ran.stderr)

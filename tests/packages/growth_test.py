@@ -142,7 +142,7 @@ class GrowthTest(MachinesCase):
         first.node("listen", HOST, "--new-cluster")
         first.jangada("node", "add", "2")
         second.systemctl("enable")
-        first.jangada("wait", "--ready")
+        second.jangada("wait", "--ready")
         self.assertEqual((second.members(), factors(second)), ([1, 2], {}))
 
         for machine in (first, second):
