@@ -107,13 +107,15 @@ Omission RewoundOffset(const std::string& group, const TopicPartition& where,
 Status CheckKeepsDeadLetterTopic(const SourceGroup& queue,
                                  const Result<std::map<std::string, Error>>& refused) {
   const auto topic = queue.settings.find(server::kDeadLetterTopicKey);
-  if (queue.positions.empty() || topic == queue.settings.end() || !topic->second) return {};
+  if (queue.positions.empty() || topic == queue.settings.end()) return {};
+  const std::optional<std::string>& name = topic->second;
+  if (!name) return {};
   if (refused.ok() && !refused->contains(topic->first)) return {};
   const Error& why = refused.ok() ? refused->at(topic->first) : refused.error();
   if (IsPassing(why.code)) return {};
   return Error{ErrorCode::kFailedPrecondition,
                "nothing was promoted: queue '" + queue.name +
-                   "' would lose its dead-letter topic '" + *topic->second + "' (" + why.message +
+                   "' would lose its dead-letter topic '" + *name + "' (" + why.message +
                    "). Mirror that topic too or create it here, and let this user alter the queue "
                    "and write to the topic; or reset " +
                    topic->first + " at the source"};

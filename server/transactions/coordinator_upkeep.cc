@@ -59,11 +59,13 @@ void Coordinator::OnTick() {
   oldest_open_us_ = 0;
   for (const auto& [id, since_us] : open_since_us_) {
     const KeptId& kept = *table_.Find(id);
-    const Transaction& oldest =
-        kept.decided.empty() ? *kept.ongoing : kept.decided.front().transaction;
-    oldest_open_us_ =
-        std::max(oldest_open_us_, oldest.AgeUs(now_us - since_us.begin()->second, date_ms));
+    const auto note_age = [&,
+                           open_us = now_us - since_us.begin()->second](const Transaction& oldest) {
+      oldest_open_us_ = std::max(oldest_open_us_, oldest.AgeUs(open_us, date_ms));
+    };
+    if (!kept.decided.empty()) note_age(kept.decided.front().transaction);
     if (!kept.ongoing) continue;
+    if (kept.decided.empty()) note_age(*kept.ongoing);
     const int64_t open_ms = (now_us - since_us.at(kept.ongoing->number)) / 1000;
     if (open_ms >= kept.timeout_ms) TimeOut(id, kept.ongoing->number);
   }

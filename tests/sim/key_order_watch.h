@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/partition/queues/queue_states.h"
+#include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
 
 namespace jangada::sim {

@@ -9,6 +9,16 @@
 namespace jangada::client {
 namespace {
 
+Option FormatRow(ConsumeOptions* options) {
+  return {.names = "--format",
+          .value = "FORMAT",
+          .target = &options->format,
+          .help =
+              "%k key, %v value, %o offset, %n topic, %p partition, %t timestamp in ms, %T the "
+              "same as a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
+          .default_text = "%v\\n"};
+}
+
 std::vector<Option> ConsumeOptionRows(ConsumeOptions* options, bool* from_beginning) {
   return {
       {.names = "--from",
@@ -75,13 +85,7 @@ std::vector<Option> ConsumeOptionRows(ConsumeOptions* options, bool* from_beginn
        .help = "Whether records of open and aborted transactions are left out, or printed",
        .one_of = {kReadCommitted, "read-uncommitted"},
        .default_text = kReadCommitted},
-      {.names = "--format",
-       .value = "FORMAT",
-       .target = &options->format,
-       .help = "%k key, %v value, %o offset, %n topic, %p partition, %t timestamp in ms, %T "
-               "the same as "
-               "a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
-       .default_text = "%v\\n"}};
+      FormatRow(options)};
 }
 
 }  // namespace

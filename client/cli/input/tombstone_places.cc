@@ -40,7 +40,7 @@ Result<std::set<int32_t>> TombstonePlaces::PlacesOf(const PlacedRecord& placed, 
                    "right to read topic '" +
                        topic_.name + "'; ask for that, or name the partition with --partition"};
     }
-    TRY(read);
+    if (!read.ok()) return read.error();
   }
   // A tombstone anywhere else would hide the key's next value from a reader of the whole topic.
   return index_.PartitionsOf(*key);
