@@ -48,7 +48,8 @@ if "$ROOT/scripts/setup.sh" --check 2>/dev/null; then testing=ON; else testing=O
 # The cache serves every checkout on the machine: paths below the checkout do not count.
 export CCACHE_BASEDIR="${CCACHE_BASEDIR:-$ROOT}"
 export CCACHE_NOHASHDIR=1
-[[ "$JANGADA_LIBRARIES" != conda ]] || export CCACHE_COMPILERTYPE=gcc  # its name does not say so, and no precompiled header would hit
+# It knows GCC only by its name, and behind another, such as conda's c++, no precompiled header would hit.
+[[ "$preset" == fuzz || "$(${CXX:-c++} --version 2>&1)" == *clang* ]] || export CCACHE_COMPILERTYPE=gcc
 export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 
 options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo)
