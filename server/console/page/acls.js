@@ -1,6 +1,6 @@
 // The list of ACLs, and creating and deleting one.
 
-import { badge, button, h, muted, show } from "./dom.js";
+import { badge, button, h, muted, prose, show } from "./dom.js";
 import { input, onlyFor, openDialog, select } from "./form.js";
 import { changeUnlessWarned } from "./preview.js";
 import { Table } from "./table.js";
@@ -129,7 +129,7 @@ export function aclSection() {
       const unenforced = enforced ? [] : ["This node does not enforce ACLs: its option security.acls is off."];
       show(
         notes,
-        [...unenforced, ...warnings].map((text) => h("p", { class: "warning" }, text)),
+        [...unenforced, ...warnings].map((text) => h("p", { class: "warning" }, prose(text))),
       );
       table.update(acls.sort((a, b) => a.principal.localeCompare(b.principal)));
     },

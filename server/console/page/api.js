@@ -56,6 +56,7 @@ export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node, i
   error.denied = isJson && response.status === 403; // the user lacks a right
   error.invalid = isJson && response.status === 400;
   error.notFound = isJson && response.status === 404;
+  error.retriable = isJson && JSON.parse(text).retriable; // for example without a leader
   error.code = isJson ? JSON.parse(text).code : undefined;
   error.hasSession = response.headers.has("Jangada-Session");
   throw error;

@@ -1,7 +1,7 @@
 // The backup in a bucket: its state, its age, what it holds, and each node's part. The command line restores it.
 
 import { call } from "./api.js";
-import { badge, h, link, show, titleBar } from "./dom.js";
+import { badge, h, link, prose, show, titleBar } from "./dom.js";
 import { UNKNOWN, count, dateTime, duration, plural, size } from "./format.js";
 import { Table } from "./table.js";
 
@@ -78,7 +78,7 @@ export function backupView() {
       { title: "Tiered", number: true, cell: (row) => count(row.tiered_partitions) },
       { title: "Stored", number: true, cell: (row) => size(row.bucket_bytes) },
       { title: "In no chunk yet", number: true, cell: (row) => size(row.pending_bytes) },
-      { title: "Problem", wide: true, cell: (row) => row.problem && h("span", { class: "error" }, row.problem) },
+      { title: "Problem", wide: true, cell: (row) => h("span", { class: "error" }, prose(row.problem)) },
     ],
     empty: "This node knows no cluster yet.",
   });

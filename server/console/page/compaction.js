@@ -1,7 +1,7 @@
 // The Compaction tab of a topic: how far each partition is cleaned, and cleaning it now.
 
 import { call } from "./api.js";
-import { badge, button, h, muted, show } from "./dom.js";
+import { badge, button, h, muted, prose, show } from "./dom.js";
 import { input, openDialog } from "./form.js";
 import { UNKNOWN, dateTime, duration, plural, size, sum } from "./format.js";
 import { Table } from "./table.js";
@@ -14,7 +14,9 @@ export function dirtyBytes(partitions) {
 
 function stateOf(compaction) {
   const { failure, absent_node_ids: absent, waiting_for_node_ids: waiting } = compaction;
-  if (failure) return [badge("critical", `failed on node ${compaction.failed_node_id}`), h("small", {}, failure)];
+  if (failure) {
+    return [badge("critical", `failed on node ${compaction.failed_node_id}`), h("small", {}, prose(failure))];
+  }
   if (waiting.length > absent.length || Number(compaction.cleaned_on_leader) < Number(compaction.clean_point)) {
     return badge("notice", `running, ${Math.floor(compaction.progress_permille / 10)}%`);
   }

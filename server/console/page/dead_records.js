@@ -2,7 +2,7 @@
 // or discarded. Only the user changes the partition, and rows and ticks never outlast it.
 
 import { UNCOMMITTED, call, requireSameTopic } from "./api.js";
-import { button, h, muted, show } from "./dom.js";
+import { button, h, muted, prose, show } from "./dom.js";
 import { openDialog } from "./form.js";
 import { count, plural } from "./format.js";
 import { placeholderFor } from "./record_reader.js";
@@ -15,7 +15,7 @@ const NO_SEARCH = new Search("");
 
 // A place is {queue, topic, topic_id, partition}.
 const nameOf = ({ topic, partition }) => `${topic}/${partition}`;
-const note = (text) => h("p", { class: "muted" }, text);
+const note = (text) => h("p", { class: "muted" }, prose(text));
 
 async function listDead({ queue, topic, partition }, from) {
   return (await call("Queue/ListDeadRecords", { queue, topic, partition, from_offset: from })).records;

@@ -72,6 +72,10 @@ export function button(text, onclick, { needs, ...attributes } = {}) {
   return h("button", { type: "button", onclick, "data-needs": needs, hidden: !may(needs), ...attributes }, text);
 }
 
+/** A node's sentences, which have commands and names between backticks. Never for the contents of records. */
+export const prose = (text) =>
+  text && text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h("code", {}, part) : part || null));
+
 export const muted = (text) => h("span", { class: "muted" }, text);
 
 /** `tone`: good, notice, warning, critical or muted. */

@@ -1,6 +1,6 @@
 // Form fields, and the dialog through which every change is made.
 
-import { button, h, show } from "./dom.js";
+import { button, h, prose, show } from "./dom.js";
 import { dateTime } from "./format.js";
 import { refreshNow } from "./refresh.js";
 
@@ -126,8 +126,8 @@ export function openDialog({ title, text, fields, action, danger, check, submit,
       if (dialog.open && next) location.hash = next(values);
       dialog.close();
     } catch (failure) {
-      if (dialog.open) show(error, failure.message);
-      else if (failure.name !== "AbortError") toast(failure.message);
+      if (dialog.open) show(error, prose(failure.message));
+      else if (failure.name !== "AbortError") toast(prose(failure.message));
     }
     submitting.delete(dialog);
     confirm.removeAttribute("aria-disabled");

@@ -2,7 +2,7 @@
 
 import { call } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
-import { button, h, link, route, show, titleBar } from "./dom.js";
+import { button, h, link, prose, route, show, titleBar } from "./dom.js";
 import { openDialog } from "./form.js";
 import { UNKNOWN, count, dateTime, duration, ifKnown } from "./format.js";
 import { LAG_COLUMNS, groupState, totalLagOf, typeOf, withMissed } from "./groups.js";
@@ -50,7 +50,7 @@ function committedOffset({ topic, partition, committed_offset: offset }) {
 const PARTITION_COLUMNS = [
   {
     title: "Topic",
-    cell: (row) => [link("topics", row.topic), h("small", {}, row.error?.message)],
+    cell: (row) => [link("topics", row.topic), h("small", {}, prose(row.error?.message))],
     sort: (row) => row.topic,
   },
   { title: "Partition", number: true, cell: (row) => row.partition },

@@ -10,7 +10,7 @@
 import { accessView } from "./access.js";
 import { endCalls, urlOf, whenSessionEnds } from "./api.js";
 import { backupView } from "./backup.js";
-import { badge, button, h, show, titleBar } from "./dom.js";
+import { badge, button, h, prose, show, titleBar } from "./dom.js";
 import { checkDialogsWith, closeDialogs } from "./form.js";
 import { plural } from "./format.js";
 import { groupView } from "./group.js";
@@ -132,7 +132,7 @@ function showFailure(source, failure) {
   const isAbsent = Boolean(isRefusal(failures.view) || (failures.view?.notFound && parseAddress().name));
   const banner = document.getElementById("failure");
   const signIn = first?.signedOut && [" ", h("a", { href: urlOf("") }, "Sign in again")];
-  show(banner, first?.message, first?.unreachable && otherConsoles(), signIn);
+  show(banner, prose(first?.message), first?.unreachable && otherConsoles(), signIn);
   banner.className = isAbsent && !failures.status ? "muted" : "error";
   main.classList.toggle("stale", Boolean(first));
   main.classList.toggle("absent", isAbsent);

@@ -1,19 +1,19 @@
 // The Mirror tab of a topic: how far each partition's copy is behind its source, and why it has stopped.
 
 import { call } from "./api.js";
-import { badge, h, show } from "./dom.js";
+import { badge, h, prose, show } from "./dom.js";
 import { count, duration, ifKnown, plural } from "./format.js";
 import { Table } from "./table.js";
 
 const SILENT_MS = 45_000;
 
 function stateOf(copy) {
-  const state = (tone, word, why) => [badge(tone, word), h("small", {}, why)];
+  const state = (tone, word, why) => [badge(tone, word), h("small", {}, prose(why))];
   if (copy.stop_reason) return state("critical", "stopped", copy.stop_reason);
   if (Number(copy.silent_ms) >= SILENT_MS) {
     return state("warning", "silent", `No process has mirrored it for ${duration(copy.silent_ms)}.`);
   }
-  if (copy.needs_verify) return state("warning", "unverified", "It may lack tombstones: run jangada mirror verify.");
+  if (copy.needs_verify) return state("warning", "unverified", "It may lack tombstones: run `jangada mirror verify`.");
   if (Number(copy.kept_end) > 0) {
     return state("warning", "mirroring", `It keeps the records below offset ${copy.kept_end}, which the source lacks.`);
   }

@@ -1,7 +1,7 @@
 // One node: the options that it runs with.
 
 import { call } from "./api.js";
-import { badge, h, muted, show, titleBar } from "./dom.js";
+import { badge, h, muted, prose, show, titleBar } from "./dom.js";
 import { count, duration, size } from "./format.js";
 import { Table } from "./table.js";
 
@@ -18,7 +18,11 @@ export function nodeView(id) {
   const table = new Table({
     label: "options",
     columns: [
-      { title: "Option", cell: ({ key, help }) => [h("code", {}, key), h("small", {}, help)], sort: ({ key }) => key },
+      {
+        title: "Option",
+        cell: ({ key, help }) => [h("code", {}, key), h("small", {}, prose(help))],
+        sort: ({ key }) => key,
+      },
       {
         title: "Value",
         wide: true,

@@ -1,7 +1,7 @@
 // The first view: what is wrong now, the cluster's rates, its nodes, and the groups and queues furthest behind.
 
 import { chart } from "./chart.js";
-import { badge, h, link, show, titleBar } from "./dom.js";
+import { badge, h, link, prose, show, titleBar } from "./dom.js";
 import { count, plural, size } from "./format.js";
 import { LAG_COLUMNS } from "./groups.js";
 import { fetchNodes } from "./node_list.js";
@@ -17,7 +17,7 @@ const worstFirst = (a, b) => b.missed_records - a.missed_records || b.lag_ms - a
 
 /** The sentences are the node's, the same that `jangada status` prints. */
 function causeLines() {
-  const line = (tone, label, text) => h("li", {}, badge(tone, label), h("span", {}, text));
+  const line = (tone, label, text) => h("li", {}, badge(tone, label), h("span", {}, prose(text)));
   return [
     status.healthy && line("good", "healthy", status.summary.replace(/^healthy: /, "")),
     status.causes.map(({ severity, text }) => line(severity.toLowerCase(), severity.toLowerCase(), text)),
@@ -58,7 +58,7 @@ export function overview() {
       queues.update(rows.sort(oldestFirst).slice(0, SHOWN_QUEUES));
     },
     onStatusDenied(message) {
-      show(causes, h("li", {}, message));
+      show(causes, h("li", {}, prose(message)));
     },
     onStatus() {
       show(subtitle, `as node ${status.answered_by} sees the cluster`);

@@ -1,7 +1,7 @@
 // The partitions of a topic: what their states add up to, their table, and moving their leaders and replicas.
 
 import { call } from "./api.js";
-import { badge, button, h } from "./dom.js";
+import { badge, button, h, prose } from "./dom.js";
 import { input, openDialog, select } from "./form.js";
 import { UNKNOWN, count, ifKnown, plural, sum } from "./format.js";
 import { changeUnlessWarned } from "./preview.js";
@@ -121,7 +121,7 @@ export function partitionsTab() {
         wide: true,
         cell: (state) => [
           healthOf([state]),
-          h("small", {}, state.why.replace(/^Short of replicas: /, "")),
+          h("small", {}, prose(state.why.replace(/^Short of replicas: /, ""))),
           state.holding_transaction && h("small", {}, heldBack(state)),
         ],
         sort: (state) => state.health,

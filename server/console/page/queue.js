@@ -3,7 +3,7 @@
 import { call, requireSameTopic } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
 import { DeadRecords } from "./dead_records.js";
-import { badge, button, h, link, muted, route, show, titleBar } from "./dom.js";
+import { badge, button, h, link, muted, prose, route, show, titleBar } from "./dom.js";
 import { input, openDialog, select } from "./form.js";
 import { UNKNOWN, count, duration, plural, sum } from "./format.js";
 import { BACKLOG_COLUMNS, queueState, totalOf, troublesOf } from "./queues.js";
@@ -109,7 +109,7 @@ function startOffset({ topic, partition, start_offset: offset, silent }) {
 function troubleCell(row) {
   if (row.silent) return badge("warning", "no answer");
   const lost = row.lost > 0 && h("small", {}, `${count(row.lost)} deleted unfinished`);
-  return [troublesOf(row), h("small", {}, row.hindrance_detail), lost];
+  return [troublesOf(row), h("small", {}, prose(row.hindrance_detail)), lost];
 }
 
 /** A row for each partition, with the id of its topic. */
@@ -190,7 +190,7 @@ export function queueView(name) {
       causes.hidden = queue.causes.length === 0;
       show(
         causes,
-        queue.causes.map(({ text }) => h("li", {}, badge("notice", "notice"), h("span", {}, text))),
+        queue.causes.map(({ text }) => h("li", {}, badge("notice", "notice"), h("span", {}, prose(text)))),
       );
       show(
         charts,

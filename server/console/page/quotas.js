@@ -1,7 +1,7 @@
 // The Quotas view: how fast users and client ids may write and read, and who is being slowed down.
 
 import { call } from "./api.js";
-import { button, h, muted, show, titleBar } from "./dom.js";
+import { button, h, muted, prose, show, titleBar } from "./dom.js";
 import { input, onlyFor, openDialog, select } from "./form.js";
 import { UNKNOWN, size } from "./format.js";
 import { status } from "./status.js";
@@ -133,7 +133,7 @@ export function quotasView() {
     },
     onStatus() {
       const causes = status.causes.filter(({ kind }) => kind === "clients_throttled");
-      show(throttled, ...causes.map(({ what, impact }) => h("p", {}, `${what}: ${impact}`)));
+      show(throttled, ...causes.map(({ what, impact }) => h("p", {}, prose(`${what}: ${impact}`))));
     },
   };
 }

@@ -2,7 +2,7 @@
 // partition, every matching record between two rows is a row too.
 
 import { COMMITTED, UNCOMMITTED, describePartitions, listOffsets } from "./api.js";
-import { button, h, show } from "./dom.js";
+import { button, h, prose, show } from "./dom.js";
 import { count, plural } from "./format.js";
 import { RecordDecoder } from "./record_decoder.js";
 import { RecordReader, stableEnd } from "./record_reader.js";
@@ -16,6 +16,7 @@ const MAX_ROWS = 500;
 const MAX_NAMED_HOLDERS = 3;
 
 const isolationOf = (query) => (query.isolation === "uncommitted" ? UNCOMMITTED : COMMITTED);
+const withoutLeader = (states) => states.filter((state) => !state.from_leader).map((state) => state.partition);
 const sentences = (...parts) => parts.filter(Boolean).join(" ");
 
 function heldBackNotes(states) {
@@ -60,6 +61,7 @@ export class RecordList {
   #reader; // continues the list; undefined until it is needed, and after Follow has removed the last rows
   #ends = new Map(); // by partition: the offset at which records are newer than the list
   #trimmed = new Set(); // partitions
+  #missing = []; // partitions without a leader
   #partitionCount;
   #scanned = 0;
   #dropped = 0; // rows, from the top
@@ -133,7 +135,7 @@ export class RecordList {
       await task();
       show(this.#error);
     } catch (failure) {
-      show(this.#error, failure.message);
+      show(this.#error, prose(failure.message));
       if (failure.denied) this.#clear();
     }
     this.#showOmissions();
@@ -161,13 +163,18 @@ export class RecordList {
     const chosen = this.#chosen(states);
     this.#partitionCount = states.length;
     if (chosen.length === 0) throw new Error(`The topic has no partition ${this.#query.partition}; choose another.`);
-    const missing = chosen.filter((state) => !state.from_leader).map((state) => state.partition);
-    show(this.#leaderless, missing.length > 0 && `Partitions without a leader are left out: ${missing.join(", ")}.`);
+    this.#showMissing(withoutLeader(chosen));
     show(this.#held, heldBackNotes(chosen));
     return rangesOf(
       chosen.filter((state) => state.from_leader),
       this.#query,
     );
+  }
+
+  #showMissing(partitions) {
+    this.#missing = partitions.sort((a, b) => a - b);
+    const text = `Partitions without a leader are left out: ${partitions.join(", ")}.`;
+    show(this.#leaderless, partitions.length > 0 && text);
   }
 
   /** A reader that begins after the last row of each partition. */
@@ -181,10 +188,10 @@ export class RecordList {
     return new RecordReader(ranges, this.#options);
   }
 
-  async *#pageOf(reader) {
+  async *#pageOf(reader, size = PAGE_RECORDS) {
     const before = reader.scanned;
     try {
-      for await (const record of reader.read(PAGE_RECORDS)) {
+      for await (const record of reader.read(size)) {
         yield Object.assign(recordRow(record, this.#options.search), { record });
       }
     } finally {
@@ -196,9 +203,23 @@ export class RecordList {
     this.#isPageDue = true;
     show(this.#summary, this.#options.search.isEmpty ? "Reading…" : "Searching…");
     this.#reader ??= await this.#newReader();
-    for await (const row of this.#pageOf(this.#reader)) this.#rows.append(row);
+    await this.#readUntil(this.#rows.childElementCount + PAGE_RECORDS);
     for (; this.#rows.childElementCount > MAX_ROWS; this.#dropped++) this.#rows.firstChild.remove();
     this.#isPageDue = false;
+  }
+
+  /** Until the list has so many rows. A partition that loses its leader meanwhile does not hold up the others. */
+  async #readUntil(rows) {
+    try {
+      for await (const row of this.#pageOf(this.#reader, rows - this.#rows.childElementCount)) this.#rows.append(row);
+    } catch (failure) {
+      if (!failure.retriable) throw failure;
+      const lost = this.#reader.leaveOut(withoutLeader(await describePartitions([this.#topic.name])));
+      if (lost.length === 0) throw failure;
+      for (const partition of lost) this.#ends.delete(partition); // so that Follow notices its return
+      this.#showMissing([...this.#missing, ...lost]);
+      await this.#readUntil(rows);
+    }
   }
 
   /** Puts new records on top. More than a page of them replace the list. */
@@ -245,7 +266,7 @@ export class RecordList {
     const { backwards, decoder } = this.#options;
     const found = this.#rows.childElementCount + this.#dropped;
     const isDone = this.#reader?.done;
-    const isPartial = this.#leaderless.hasChildNodes();
+    const isPartial = this.#missing.length > 0;
     const { partition } = this.#query;
     const partitions = this.#partitionCount;
     const none = isDone ? "No records found." : "No records found so far.";

@@ -161,6 +161,13 @@ export class RecordReader {
     return this.unread === 0;
   }
 
+  /** Fetches no more from these partitions. Returns those of them that had something left. */
+  leaveOut(partitions) {
+    const left = this.#cursors.filter(({ partition, start, end }) => start < end && partitions.includes(partition));
+    for (const cursor of left) cursor.end = cursor.start;
+    return left.map((cursor) => cursor.partition);
+  }
+
   /** Yields the next records that match the search, up to `limit`, each with its `partition`. */
   async *read(limit) {
     const { search, decoder } = this.#options;

@@ -55,7 +55,7 @@ export class SchemaRegistry {
       this.#isDenied = failure.denied;
       if (failure.denied) this.#obstacle = `you may not read the topic ${TOPIC}`;
       else if (failure.notFound) this.#obstacle = `there is no topic ${TOPIC} that you may read`;
-      else this.#obstacle = `${TOPIC} cannot be read: ${failure.message}`;
+      else this.#obstacle = `${TOPIC} cannot be read: ${failure.message.replaceAll("`", "")}`;
     }
   }
 

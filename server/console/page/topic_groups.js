@@ -1,7 +1,7 @@
 // The Groups tab of a topic: the consumer groups that read it, and how far behind they are in it.
 
 import { call, forEachLimited } from "./api.js";
-import { h, link, show } from "./dom.js";
+import { h, link, prose, show } from "./dom.js";
 import { count } from "./format.js";
 import { LAG_COLUMNS, groupState, listGroups, totalLagOf } from "./groups.js";
 import { Table } from "./table.js";
@@ -61,7 +61,7 @@ export function groupsTab(name) {
       });
       const unasked = listed.groups.filter(({ group }) => !answers.has(group)).length;
       gap = failure?.message ?? listed.gap ?? (unasked > 0 && `${count(unasked)} groups are still to be asked.`);
-      show(warning, gap);
+      show(warning, prose(gap));
       table.update(listed.groups.map(({ group }) => answers.get(group)?.row).filter(Boolean));
     },
   };

@@ -23,7 +23,7 @@ export function topicState(name, partitions) {
   const causes = (status?.causes ?? [])
     .filter((cause) => cause.topics.includes(name))
     .map(({ severity, kind, text }) =>
-      h("span", { title: text }, badge(severity.toLowerCase(), kind.replaceAll("_", " "))),
+      h("span", { title: text.replaceAll("`", "") }, badge(severity.toLowerCase(), kind.replaceAll("_", " "))),
     );
   const badges = causes.length > 0 && health.classList.contains("good") ? causes : [health, ...causes];
   return badges.map((one, i) => [i > 0 && " ", one]);

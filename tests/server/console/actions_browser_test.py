@@ -49,6 +49,16 @@ class ActionsTest(page_case.PageCase):
         page.expect("main", "This partition has no dead records.")
         self.assertEqual(page.texts("option:checked"), ["paged/0"])
 
+    def test_no_line_divides_a_checkbox_from_its_record(self) -> None:
+        self.dead_queue("lined", 2)
+        self.open("queues/lined")
+        self.page.expect(".record", "job 0.1")
+        lines = self.page.script("""
+            const choice = document.querySelectorAll(".dead-choice")[1];
+            const record = document.querySelectorAll(".record")[1];
+            return [choice.parentElement, record].map((one) => getComputedStyle(one).borderTopWidth)""")
+        self.assertEqual(lines, ["1px", "0px"])
+
     def test_a_dead_record_that_could_not_be_read_is_read_again(self) -> None:
         self.dead_queue("unread", 1)
         self.open("queues")

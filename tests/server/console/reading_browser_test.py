@@ -149,6 +149,34 @@ class ReadingTest(unittest.TestCase):
         self.produce("returns", ["newest"], partition=1)
         self.expect(["newest", "newer", "new"] + ["old"] * 48)
 
+    def test_a_leader_that_dies_during_the_first_read_does_not_hold_up_the_other_partitions(self) -> None:
+        self.topic("orphaned", ["alive"], nodes=(1, 3))
+        self.produce("orphaned", ["back"], partition=1)
+        self.open("orphaned", line="slow")
+        self.await_slow_fetch()
+        self.cluster.kill(3)
+        self.addCleanup(self.cluster.start, 3)
+        self.set_line("")
+        self.expect(["alive"])
+        self.page.expect_all("main .error:not(:empty)", ["Partitions without a leader are left out: 1."])
+        self.page.expect_all(SUMMARY, ["1 record, newest first."])
+
+    def test_follow_takes_up_a_partition_whose_leader_died_during_its_first_read(self) -> None:
+        self.topic("resumed", ["alive"], nodes=(1, 3))
+        self.produce("resumed", ["back"], partition=1)
+        self.open("resumed")
+        self.expect(["back", "alive"])
+        self.set_line("slow")
+        self.page.press("Follow")
+        self.await_slow_fetch()
+        self.cluster.kill(3)
+        self.addCleanup(self.cluster.start, 3)
+        self.set_line("")
+        self.expect(["alive"])
+        self.cluster.start(3)
+        self.expect(["back", "alive"])
+        self.page.expect_all("main .error:not(:empty)", [])
+
     def test_follow_turns_to_a_new_topic_of_the_same_name(self) -> None:
         self.topic("again", "abc")
         self.open("again")

@@ -3,6 +3,7 @@
 import time
 
 from tests.server.console import page_case
+from tests.server.console.console_client import encoded
 
 BADGE_COLOUR = "return getComputedStyle(document.querySelector('h1 + * .badge')).color"
 MUTED_COLOUR = "return getComputedStyle(document.querySelector('h1 + *')).color"
@@ -38,6 +39,23 @@ class StatesTest(page_case.PageCase):
         self.open("queues/owing")
         self.page.expect("td[data-title=Dead]", "0 and 2 dying")
         self.assertEqual(self.page.visible("h1 ~ * button"), ["Keep key order", "Delete queue"])
+
+    def test_commands_in_the_nodes_sentences_are_set_as_code_and_records_stay_as_they_are(self) -> None:
+        page = self.page
+        self.topic("quoting", 1, key=encoded("`key`"))
+        self.admin.call("Mirror/Demote", topic="quoting")
+        self.addCleanup(self.admin.call, "Admin/DeleteTopic", name="quoting")
+        for view, selector, text in (("", ".causes", "jangada mirror run"), ("nodes/1", "td", "trash.retention_ms")):
+            self.open(view)
+            page.expect(selector, text)
+            self.assertNotIn("`", page.texts("body")[0])
+        self.open("topics/quoting")
+        page.expect(".record", "`key`")
+        page.press("Partitions")
+        page.press("Change replicas")
+        page.fill("Nodes", "9")
+        page.press("Change")
+        page.expect_all("dialog .error code", ["jangada cluster nodes"])
 
     def test_views_forget_what_the_user_may_no_longer_see(self) -> None:
         page = self.page
