@@ -8,7 +8,7 @@
 #   --programs  only what builds the two programs and runs the demo: nothing for the tests
 #   --format  also clang-format
 #   --lint    also clang-format and clang-tidy
-#   --docs    also the certificates that Go fetches with, and asks for Go 1.27: the tests of the docs build grpcurl
+#   --docs    also jq and the certificates that Go fetches with, and asks for Go 1.27: the tests of the docs build grpcurl
 #   --browser also Chromium and Selenium, with which the console is tested
 #   --kafka   the same for Java 25 and Maven 3.10: bench.sh runs Apache Kafka beside us
 #   --fuzz    also clang and its libFuzzer, which only scripts/fuzz.sh needs
@@ -69,7 +69,7 @@ ask_for() { command -v "$1" >/dev/null || say "put $2 on PATH: Debian's is too o
 for argument in "$@"; do
   case "$argument" in
     --programs) ;;
-    --docs) tools+=(ca-certificates); ask_for go "Go 1.27" ;;
+    --docs) tools+=(ca-certificates jq); ask_for go "Go 1.27" ;;
     --browser) tools+=('chromium-headless-shell|chromium-browser' 'chromium-driver|chromium-chromedriver'
       python3-selenium python3-pytest python3-pytest-subtests python3-grpcio python3-protobuf fonts-dejavu-core) ;;
     --kafka)

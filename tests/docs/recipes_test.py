@@ -85,16 +85,20 @@ class RecipesTest(unittest.TestCase):
                          [(b"alice", 5, b"trace-1"), (b"bob", 100, None), (b"bob", 120, b"trace-3"),
                           (b"alice", 12, b"trace-4")])
 
-    def shell(self, page: str, heading: str) -> None:
-        """Runs the first `sh` block below that heading."""
+    def copy_by_the_recipe(self) -> subprocess.CompletedProcess[str]:
+        page, heading = "develop/recipes.md", "More partitions for a topic with keys"
         block = re.search(rf"(?s)# {heading}\n.*?```sh\n(.*?)```", (ROOT / "docs" / page).read_text())[1]
-        subprocess.run(["bash", "-e", "-c", block], check=True, timeout=PATIENCE, stdin=subprocess.DEVNULL,
-                       env=dict(os.environ, JANGADA_BOOTSTRAP=self.nodes, PATH=f"{BIN}:{os.environ['PATH']}"))
+        return subprocess.run(["bash", "-c", block], check=False, timeout=PATIENCE, input="", capture_output=True,
+                              text=True,
+                              env=dict(os.environ, JANGADA_BOOTSTRAP=self.nodes, PATH=f"{BIN}:{os.environ['PATH']}"))
 
     def test_a_copy_with_more_partitions_keeps_each_key_in_order_and_in_the_partition_of_its_producers(self) -> None:
         self.client.create_topic("payments", partitions=3)
         self.client.produce_many("payments", [jangada.Message(str(n), key=str(n % 20)) for n in range(200)])
-        self.shell("develop/recipes.md", "More partitions for a topic with keys")
+        for partition in range(3):  # records without a key have no order to keep
+            self.client.produce("payments", "-1", partition=partition)
+        copied = self.copy_by_the_recipe()
+        self.assertEqual(copied.returncode, 0, copied.stderr)
         self.assertEqual(self.client.committed("balances", "payments.v2"), self.client.end_offsets("payments.v2"))
         self.client.produce_many("payments.v2", [jangada.Message(str(200 + n), key=str(n)) for n in range(20)])
         records = list(self.client.consume("payments.v2"))
@@ -102,6 +106,19 @@ class RecipesTest(unittest.TestCase):
             of_key = [record for record in records if record.key == b"%d" % key]
             self.assertEqual([int(record.value) for record in of_key], list(range(key, 220, 20)))
             self.assertEqual(len({record.partition for record in of_key}), 1)
+
+    def test_a_topic_whose_growth_has_moved_keys_is_not_copied(self) -> None:
+        self.client.create_topic("payments", partitions=3)
+        keys = [b"", b"\x00\n\xff", *(b"%d" % n for n in range(20))]
+        self.client.produce_many("payments", [jangada.Message("first", key=key) for key in keys])
+        self.cluster.run("topic", "alter", "payments", "--partitions", "4", "--yes")
+        with jangada.Client(self.nodes, timeout=PATIENCE) as later:
+            later.produce_many("payments", [jangada.Message("second", key=key) for key in keys])
+        moved = len({(record.key, record.partition) for record in self.client.consume("payments")}) - len(keys)
+        copied = self.copy_by_the_recipe()
+        self.assertIn(f"not copied: {moved} keys lie in several partitions", copied.stderr)
+        self.assertEqual(copied.returncode, 1)
+        self.assertNotIn("payments.v2", self.cluster.run("topic", "list"))
 
     def test_a_customer_whose_secret_is_deleted_is_gone_from_the_ledger(self) -> None:
         def ledger(*words: str) -> str:
