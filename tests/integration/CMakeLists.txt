@@ -47,7 +47,7 @@ foreach(case Growth Bulk Shrink Replacement)
 endforeach()
 foreach(test accepted_rules busy_stop caught_up client_side_status closing consume_group container damage grey_failures
     handshake_storm hosts_file last_copy mistakes overtaken_export produce_json reassignment_throttle recover renewal
-    restore slips slow_line stopped_nodes strangers tls_files typed_options withdrawn_revoke)
+    restore slips slow_line stopped_nodes strangers tls_files topic_compression typed_options withdrawn_revoke)
   jangada_python_test(${test}_test LABELS integration extended)
 endforeach()
 set_tests_properties(handshake_storm_test slow_line_test stopped_nodes_test PROPERTIES RUN_SERIAL TRUE)

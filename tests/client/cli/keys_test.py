@@ -56,6 +56,17 @@ class KeysTest(unittest.TestCase):
         places = {(int(record.key), record.partition) for record in self.client.consume(self.topic)}
         self.assertEqual(places, {(key, (key + n) % 6) for key in range(20) for n in (0, 1)})
 
+    def test_many_tombstones_cost_one_read_of_the_topic(self):
+        def bytes_read_by(action):
+            before = self.cluster.metric("jangada_fetched_bytes_total")
+            action()
+            return self.cluster.metric("jangada_fetched_bytes_total") - before
+
+        self.scatter()
+        one_read = bytes_read_by(self.latest_keys)
+        reads = bytes_read_by(lambda: self.produce(tombstones(KEYS))) / one_read
+        self.assertEqual(int(reads), 1)  # it may also read its own tombstones
+
     def test_compact_waits_for_the_transaction_before_a_tombstone_and_fails_if_that_stays_open(self):
         self.client.produce(self.topic, "secret", key="k", partition=0)
         with jangada.Producer(self.client, transactional_id=self.topic) as producer, producer.transaction():
@@ -73,6 +84,11 @@ class KeysTest(unittest.TestCase):
         self.produce(tombstones(["k"]))
         with self.assertRaisesRegex(RuntimeError, "tombstone at offset 1 .*min.compaction.lag.ms"):
             self.cluster.run("topic", "compact", self.topic, "--wait", "--timeout", "5s")
+
+    def test_compaction_is_not_advised_without_a_warning_for_histories(self):
+        self.client.create_topic("ledger")
+        with self.assertRaisesRegex(RuntimeError, "destroys a history such as a ledger"):
+            self.cluster.run("topic", "compact", "ledger")
 
     def test_the_lines_of_one_input_take_effect_in_their_order(self):
         placed = [{"key": key, "value": "old", "partition": int(key) % 6} for key in KEYS]
@@ -121,6 +137,7 @@ class KeysTest(unittest.TestCase):
         self.addCleanup(os.close, theirs)
         subprocess.run([*self.cluster.command(), "consume", self.topic, "--key", "none"], stdout=theirs, stderr=theirs,
                        env=dict(os.environ, TERM="xterm"), timeout=PATIENCE, check=True)
+        os.write(theirs, b"\n")  # so that the read ends even if nothing was shown
         self.assertIn(b"records read, 0 with the key", os.read(ours, 4096))
 
     def test_queue_dead_finds_a_key_behind_many_other_dead_records(self):
