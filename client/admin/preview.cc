@@ -63,6 +63,13 @@ Result<std::string> PreviewCalls::DeleteAcls(const std::vector<AclView>& filters
   return AskForWarnings(*this, request);
 }
 
+Result<std::string> PreviewCalls::AlterClusterConfig(const ConfigChanges& changes) const {
+  v1::PreviewAlterClusterConfigRequest request;
+  request.mutable_change()->mutable_values()->insert(changes.set.begin(), changes.set.end());
+  for (const std::string& key : changes.reset) request.mutable_change()->add_unset(key);
+  return AskForWarnings(*this, request);
+}
+
 Result<std::optional<int64_t>> PreviewCalls::DefaultRetentionMs(const std::string& topic) const {
   v1::PreviewAlterTopicConfigsRequest request;
   request.mutable_change()->set_topic(topic);

@@ -23,6 +23,7 @@ struct PreviewCalls {
   Result<std::string> DeleteUser(const std::string& name) const;
   Result<std::string> CreateAcls(const std::vector<AclView>& acls) const;
   Result<std::string> DeleteAcls(const std::vector<AclView>& filters) const;
+  Result<std::string> AlterClusterConfig(const ConfigChanges& changes) const;
 
   /// What a reset of retention.ms gives the topic. nullopt: the built-in default, or not known.
   Result<std::optional<int64_t>> DefaultRetentionMs(const std::string& topic) const;

@@ -3,6 +3,7 @@
 // Broker's cluster calls, and of cluster_config.proto.
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "base/callback.h"
@@ -11,6 +12,13 @@
 
 namespace jangada::server {
 
+/// What a change of options would erase.
+struct OptionLosses {
+  int64_t trashed_topics = 0;
+  bool is_certain = false;        // that those topics go, since they are too old
+  bool shortens_offsets = false;  // their retention, in groups without members
+};
+
 class ConfigAdmin {
  public:
   virtual ~ConfigAdmin() = default;
@@ -18,6 +26,8 @@ class ConfigAdmin {
   virtual std::vector<DynamicOption> DynamicOptions() const = 0;
   /// kUnavailable while this node may not know what the cluster has set.
   virtual Status CheckCurrent() const = 0;
+  /// Of the topics that expire, it counts those of the next `within_ms`.
+  virtual Result<OptionLosses> LossesOf(const OptionChanges& changes, int64_t within_ms) const = 0;
   virtual void AlterClusterConfig(const OptionChanges& changes, Callback<Status> done) = 0;
 };
 

@@ -211,6 +211,21 @@ class ApplyOnThreeNodesTest(ApplyCase):
         wait_until(lambda: self.cli.run("apply", self.file(text), "--dry-run").code == 0, PATIENCE, "no drift")
         self.assertEqual(self.described(topic)["replicas"], 3)
 
+    def test_dropping_replicas_needs_yes_before_anything_changes(self):
+        cluster = self.enterContext(Cluster(nodes=2, settings=SETTINGS))
+        self.cli = Cli(cluster.addresses())
+        cluster.run("topic", "create", "twice", "--replicas", "2")
+        file = self.file(BEGINNING + "  twice: {replicas: 1}")
+        warning = "would keep only 1 of its 2 replicas. Its records would be lost with the disk of node"
+        self.assertIn(warning, self.refused(5, "give --yes", "apply", file)["message"])
+        for words, typed in ((("apply", file), b"y\nn\n"), (("topic", "alter", "twice", "--replicas", "1"), b"n\n")):
+            declined = self.cli.on_a_terminal(*words, typed=typed)
+            self.assertEqual((declined.code, warning in declined.out), (5, True), declined)
+        self.assertNotIn("never", self.exported())
+        self.assertEqual(self.described("twice")["replicas"], 2)
+        self.table("apply", file, "--yes")
+        self.assertEqual(self.described("twice")["replicas"], 1)
+
     def test_replicas_that_are_still_being_copied_are_a_difference(self):
         cluster = self.enterContext(Cluster(nodes=2, settings=SETTINGS))
         self.cli = Cli(cluster.addresses())

@@ -187,6 +187,31 @@ class NodeRulesTest(RulesCase):
         client.call("Security/DeleteAcls", filters=[{"principal": keeper.principal}])
 
 
+class OptionsPreviewTest(RulesCase):
+    def warnings(self, **change: Any) -> str:
+        return " ".join(one.text for one in self.admin.call("Preview/AlterClusterConfig", change=change).warnings)
+
+    def test_only_an_option_that_erases_the_trash_or_offsets_has_a_warning(self) -> None:
+        self.admin.call("ClusterConfig/AlterClusterConfig", values={"trash.min_free_bytes": "0"})
+        harmful = {"trash.retention_ms": "10s", "groups.offsets_retention_minutes": "1"}
+        self.assertEqual(self.warnings(values=harmful), "")
+        self.topic("read")
+        self.topic("deleted")
+        self.admin.call("ConsumerGroup/CommitOffsets", group="idle", offsets=[{"topic": "read", "offset": 0}])
+        self.admin.call("Admin/DeleteTopic", name="deleted")
+        self.assertEqual(self.warnings(values=harmful),
+                         "This erases 1 deleted topic from the trash permanently. "
+                         "This may erase the offsets of 1 group without members permanently.")
+        for change in ({"values": {"trash.min_free_bytes": "900TiB"}}, {"unset": ["trash.min_free_bytes"]}):
+            self.assertEqual(self.warnings(**change), "This may erase 1 deleted topic from the trash permanently.")
+        harmless = {"trash.retention_ms": "1h", "trash.min_free_bytes": "1KiB", "log.level": "info",
+                    "groups.offsets_retention_minutes": "365d"}
+        self.assertEqual(self.warnings(values=harmless, unset=["storage.min_free_bytes"]), "")
+        self.assertEqual(self.admin.status("Preview/AlterClusterConfig", change={"values": {"shards": "1"}}),
+                         "INVALID_ARGUMENT")
+        self.assertEqual(len(self.admin.call("Trash/ListTrash").topics), 1)
+
+
 class SilentPartitionTest(RulesCase):
     def test_without_a_leader_the_preview_assumes_the_worst(self) -> None:
         self.topic("silent")

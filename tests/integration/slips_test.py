@@ -82,7 +82,7 @@ class SlipsTest(ClusterCase):
         self.do("topic", "delete", "deleted")
         self.assertEqual(self.declined("config", "set", "trash.retention_ms=7d"), "")
         self.assertEqual(self.json("topic", "trash")["retention_ms"], 604_800_000)
-        self.assertIn("this erases 1 deleted topic", self.declined("config", "set", "trash.retention_ms=7"))
+        self.assertIn("This erases 1 deleted topic", self.declined("config", "set", "trash.retention_ms=7"))
         self.assertIn("may erase 1 deleted topic", self.declined("config", "unset", "trash.retention_ms"))
         self.assertIn("may erase 1 deleted topic", self.declined("config", "set", "trash.min_free_bytes=900TiB"))
         self.assertIn("may erase the offsets", self.declined("config", "set", "groups.offsets_retention_minutes=7"))

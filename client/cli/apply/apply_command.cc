@@ -52,7 +52,7 @@ struct Step {
 };
 
 /// One step for all topics that get the same number, so that their moves share one balanced plan.
-/// Asks before any replica is dropped.
+/// Dropping a replica needs consent, since a file may be stale, and is often applied unattended.
 Result<std::vector<Step>> ReplicaSteps(const Context& context, const Plan& plan,
                                        const MoveLimits& limits) {
   std::map<int32_t, std::vector<TopicView>> by_replicas;
@@ -66,7 +66,8 @@ Result<std::vector<Step>> ReplicaSteps(const Context& context, const Plan& plan,
   std::vector<Step> steps;
   for (const auto& [replicas, topics] : by_replicas) {
     const int line = first_lines.at(replicas);
-    const Result<ReplicaChange> change = PrepareReplicaChange(context, topics, replicas);
+    const Result<ReplicaChange> change =
+        PrepareReplicaChange(context, topics, replicas, ConfirmRisk);
     if (!change.ok()) return AtLine(line, change.error());
     steps.push_back(
         {line, [&context, change, limits] { return AlterReplicas(context, *change, limits); }});
@@ -231,9 +232,9 @@ Command ApplyRow() {
       .about = "Make topics, queues, ACLs and quotas match a YAML file",
       .more =
           "It prints the difference first, and asks on a terminal. What the file lacks stays as "
-          "it is. Before a setting deletes records, or more partitions move keys, it asks, or "
-          "needs --yes. After an interruption, run it again. docs/operate/operating.md describes "
-          "the file.",
+          "it is. Before a setting deletes records, more partitions move keys, or replicas are "
+          "dropped, it asks, or needs --yes. After an interruption, run it again. "
+          "docs/operate/operating.md describes the file.",
       .arguments = {{.names = "FILE",
                      .target = &options->file,
                      .help = "With the sections topics, queues, acls and quotas",

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/admin/maintenance.h"
+#include "client/cli/commands/erasing_changes.h"
 #include "client/cli/output/maintenance_json.h"
 #include "client/cli/output/partition_report.h"
 #include "client/cli/output/table.h"
@@ -172,7 +173,8 @@ Status SetReplicationFactor(const Context& context, const std::string& topic, in
 }  // namespace
 
 Result<ReplicaChange> PrepareReplicaChange(const Context& context,
-                                           const std::vector<TopicView>& topics, int32_t replicas) {
+                                           const std::vector<TopicView>& topics, int32_t replicas,
+                                           AskUser confirm) {
   std::vector<std::string> names;
   for (const TopicView& topic : topics) {
     TRY(CheckTopicAllows(topic, replicas));
@@ -181,11 +183,13 @@ Result<ReplicaChange> PrepareReplicaChange(const Context& context,
   TRY_ASSIGN(Layout layout, ReadLayout(context));
   TRY_ASSIGN(BalancePlan plan, PlanReplicas(layout, names, replicas));
   PutLastIfWithoutMajority(context.output, layout, plan.moves);
-  if (std::ranges::any_of(plan.moves, DropsReplicas)) {
+  if (const auto drop = std::ranges::find_if(plan.moves, DropsReplicas); drop != plan.moves.end()) {
     TRY(CheckSoundCopiesStay(context, layout, plan.moves));
     const std::string which = names.size() == 1 ? names[0] : Counted(std::ssize(names), "topic");
-    TRY(Confirm(context, "keep only " + Counted(replicas, "replica") + " of each partition of " +
-                             which + "?"));
+    TRY_ASSIGN(const std::string warnings, WarningsOfMove(context, drop->where, drop->to));
+    TRY(confirm(context, warnings + (warnings.empty() ? "" : " ") + "Keep only " +
+                             Counted(replicas, "replica") + " of each partition of " + which +
+                             "?"));
   }
   TRY(AddMovesUnderWay(context, layout, names, &plan.moves));
   return ReplicaChange{std::move(names), replicas, std::move(layout), std::move(plan)};

@@ -17,10 +17,13 @@ struct ReplicaChange {
   BalancePlan plan;
 };
 
-/// Checks that the topics can have so many replicas, and asks before any is dropped. It changes
-/// nothing.
+using AskUser = Status (*)(const Context& context, const std::string& question);
+
+/// Checks that the topics can have so many replicas, and calls `confirm` with the node's warning
+/// before any is dropped. It changes nothing.
 Result<ReplicaChange> PrepareReplicaChange(const Context& context,
-                                           const std::vector<TopicView>& topics, int32_t replicas);
+                                           const std::vector<TopicView>& topics, int32_t replicas,
+                                           AskUser confirm);
 
 /// Returns once every partition of the topics has the new number.
 Status AlterReplicas(const Context& context, const ReplicaChange& change, const MoveLimits& limits);

@@ -11,6 +11,9 @@
 
 namespace jangada::client {
 
+/// As Confirm, for a change that loses no record now, but needs --yes where nobody can answer.
+Status ConfirmRisk(const Context& context, const std::string& question);
+
 /// Before a topic is compacted for the first time. kFailedPrecondition: it was not confirmed.
 Status ConfirmCompaction(const Context& context, const std::string& topic);
 
@@ -27,10 +30,14 @@ Result<ConfigChanges> ResolveRetentionReset(const Context& context, const std::s
 /// Before a topic whose records have keys gets more partitions. Errors as of ConfirmTopicChanges.
 Status ConfirmGrowth(const Context& context, const std::string& topic, int32_t partitions);
 
+/// What the node says of a move that leaves a partition with fewer replicas. Errors: its refusal.
+Result<std::string> WarningsOfMove(const Context& context, const TopicPartition& where,
+                                   const std::vector<int32_t>& replicas);
+
 /// On a terminal, before the caller loses a right of its own. Errors: also the node's refusal.
 Status ConfirmNewAcls(const Context& context, const std::vector<AclView>& acls);
 
-/// Options that erase topics in the trash, or the offsets of groups. The same error.
+/// Options that erase topics in the trash, or the offsets of groups. As ConfirmTopicChanges.
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes);
 
 /// Fails where some leader does not answer, or the topic is compacted and not empty.

@@ -100,7 +100,8 @@ Result<NumberChanges> PrepareNumbers(const Context& context, const AlterOptions&
   if (options.replicas == 0) return NumberChanges{.grows = grows};
   for (const std::string& key : changes.reset) topic.configs.erase(key);
   for (const auto& [key, value] : changes.set) topic.configs[key] = value;
-  TRY_ASSIGN(ReplicaChange replicas, PrepareReplicaChange(context, view.topics, options.replicas));
+  TRY_ASSIGN(ReplicaChange replicas,
+             PrepareReplicaChange(context, view.topics, options.replicas, Confirm));
   return NumberChanges{.grows = grows, .replicas = std::move(replicas)};
 }
 
@@ -152,7 +153,8 @@ Status AlterSeveral(const Context& context, const AlterOptions& options) {
   topics.erase(std::ranges::unique(topics).begin(), topics.end());
   if (!topics.empty()) {
     TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics(topics, context.timeout_ms));
-    TRY_ASSIGN(const auto change, PrepareReplicaChange(context, view.topics, options.replicas));
+    TRY_ASSIGN(const auto change,
+               PrepareReplicaChange(context, view.topics, options.replicas, Confirm));
     TRY(AlterReplicas(context, change, options.limits));
   }
   return Answer(context, json::AlteredReplicas(topics, options.replicas),

@@ -1,5 +1,7 @@
 // The service ConsumerGroup: each call is checked, and answered by the group's coordinator, which
 // is this node or one hop away.
+#include "server/grpc/groups/group_service.h"
+
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -57,10 +59,11 @@ void ListHere(UnaryCall* call, Callback<Result<v1::ListGroupsResponse>> done) {
   shared.broker.groups().List(call->ContinueWith<GroupList>(std::move(convert)));
 }
 
-void ListAt(UnaryCall* call, NodeId node, Callback<Result<v1::ListGroupsResponse>> done) {
+void ListAt(UnaryCall* call, const CallScope& scope, NodeId node,
+            Callback<Result<v1::ListGroupsResponse>> done) {
   if (node == call->broker().self()) return ListHere(call, std::move(done));
   call->forwarding().ListGroupsAt(
-      node, call->scope().WithDeadline(AfterNow(kPartUs)),
+      node, scope.WithDeadline(AfterNow(kPartUs)),
       call->ContinueWith<Result<v1::ListGroupsResponse>>(std::move(done)));
 }
 
@@ -169,23 +172,7 @@ void ServeListGroups(UnaryCall* call, const v1::ListGroupsRequest*,
     });
     return;
   }
-  const ClusterMetadataPtr metadata = call->broker().metadata();
-  auto listing = std::make_shared<Listing>();
-  listing->response = response;
-  auto latch = std::make_shared<Latch>(static_cast<int>(metadata->nodes.size()), [call, response] {
-    auto* groups = response->mutable_groups();
-    std::sort(groups->begin(), groups->end(),
-              [](const auto& a, const auto& b) { return a.group() < b.group(); });
-    std::sort(response->mutable_unanswered_node_ids()->begin(),
-              response->mutable_unanswered_node_ids()->end());
-    call->Answer();
-  });
-  for (const auto& [id, node] : metadata->nodes) {
-    ListAt(call, id, [listing, latch, node = id](const Result<v1::ListGroupsResponse>& part) {
-      listing->Add(node, part);
-      latch->Done();
-    });
-  }
+  ListAllGroups(call, call->scope(), response, [call] { call->Answer(); });
 }
 
 void ServeDescribeGroup(UnaryCall* call, const v1::DescribeGroupRequest* request,
@@ -276,6 +263,29 @@ void ServeFetchOffsets(UnaryCall* call, const v1::FetchOffsetsRequest* request,
 }
 
 }  // namespace
+
+void ListAllGroups(UnaryCall* call, const CallScope& scope, v1::ListGroupsResponse* response,
+                   Callback<> done) {
+  const ClusterMetadataPtr metadata = call->broker().metadata();
+  auto listing = std::make_shared<Listing>();
+  listing->response = response;
+  auto latch = std::make_shared<Latch>(
+      static_cast<int>(metadata->nodes.size()), [response, done = std::move(done)]() mutable {
+        auto* groups = response->mutable_groups();
+        std::sort(groups->begin(), groups->end(),
+                  [](const auto& a, const auto& b) { return a.group() < b.group(); });
+        std::sort(response->mutable_unanswered_node_ids()->begin(),
+                  response->mutable_unanswered_node_ids()->end());
+        done();
+      });
+  for (const auto& [id, node] : metadata->nodes) {
+    ListAt(call, scope, id,
+           [listing, latch, node = id](const Result<v1::ListGroupsResponse>& part) {
+             listing->Add(node, part);
+             latch->Done();
+           });
+  }
+}
 
 void AddGroupService(Router& router) {
   router.AddService<v1::ConsumerGroup>();

@@ -1,5 +1,6 @@
 // The service Preview: what a change would cost. These are the handlers that have files of their
-// own, and what they share. Those for users and ACLs are in access/security_service.cc. Any thread.
+// own, and what they share. Those for users, ACLs, quotas and options are beside their changes. Any
+// thread.
 #pragma once
 
 #include <memory>
@@ -11,6 +12,9 @@
 #include "server/grpc/call/unary_call.h"
 
 namespace jangada::server::grpc_api {
+
+/// What expires so soon after the change is as good as deleted by it.
+inline constexpr int64_t kExpiresSoonMs = 60'000;
 
 void ServePreviewAlterTopicConfigs(UnaryCall* call,
                                    const v1::PreviewAlterTopicConfigsRequest* request,

@@ -22,9 +22,6 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-/// What expires so soon after the change is as good as deleted by it.
-constexpr int64_t kExpiresSoonMs = 60'000;
-
 using SettingChanges = std::map<std::string, std::optional<std::string>>;
 
 /// How a change of settings affects what a topic keeps.

@@ -1,5 +1,6 @@
 #include "server/node/adapters/local_admin.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/cluster/feature_level.h"
@@ -26,6 +27,26 @@ Status CheckDisksHaveRoom(int64_t min_free_bytes, const std::map<NodeId, NodeVie
             kMinFreeKey};
   }
   return {};
+}
+
+int64_t ExpiredTopics(const ClusterMetadata& metadata, const Config& config, int64_t at_ms) {
+  const Purge purge = PlanPurge(metadata,
+                                {.retention_ms = config.trash.retention_ms,
+                                 .now_ms = at_ms,
+                                 .clock_agreed = true,
+                                 .nodes = {}},
+                                /*reclaiming=*/false);
+  return purge.reason == PurgeReason::kExpired ? std::ssize(purge.topics) : 0;
+}
+
+/// Whether deleted topics are purged to make room on that node.
+bool TrashMustYield(const ClusterMetadata& metadata, const Config& config,
+                    const std::pair<const NodeId, NodeView>& node) {
+  const TrashPolicy policy{.retention_ms = INT64_MAX,
+                           .min_free_bytes = config.trash.min_free_bytes,
+                           .reserved_bytes = std::max<int64_t>(0, config.storage.min_free_bytes),
+                           .nodes = {node}};
+  return !PlanPurge(metadata, policy, /*reclaiming=*/false).topics.empty();
 }
 
 }  // namespace
@@ -63,6 +84,38 @@ void LocalAdmin::EraseTopic(std::string name, Callback<Status> done) {
 
 std::vector<DynamicOption> LocalAdmin::DynamicOptions() const {
   return DescribeDynamicOptions(*services_.running_config());
+}
+
+Result<OptionLosses> LocalAdmin::LossesOf(const OptionChanges& changes, int64_t within_ms) const {
+  TRY(CheckCurrent());
+  LocalBroker& broker = services_.broker();
+  const ClusterMetadataPtr metadata = broker.metadata();
+  OptionValues values = metadata->cluster_configs;
+  TRY_ASSIGN(const OptionChanges checked, CheckOptionChanges(config_, values, changes));
+  const RunningConfig before(config_, values);
+  for (const auto& [key, value] : checked) {
+    if (value) values[key] = *value;
+  }
+  const RunningConfig after(config_, values);
+  // Each node returns to its own value, which this one does not know.
+  const auto is_unset = [&](const std::string& key) {
+    return checked.contains(key) && !checked.at(key) && values.contains(key);
+  };
+  OptionLosses losses;
+  losses.shortens_offsets =
+      is_unset("groups.offsets_retention_minutes") ||
+      after.groups.offsets_retention_minutes < before.groups.offsets_retention_minutes;
+  const bool runs_short = std::ranges::any_of(broker.Nodes(), [&](const auto& node) {
+    return TrashMustYield(*metadata, after, node) && !TrashMustYield(*metadata, before, node);
+  });
+  if (runs_short || is_unset("trash.retention_ms") || is_unset("trash.min_free_bytes") ||
+      is_unset(kMinFreeKey)) {
+    losses.trashed_topics = std::ssize(metadata->trash);
+  } else if (after.trash.retention_ms < before.trash.retention_ms) {
+    losses.trashed_topics = ExpiredTopics(*metadata, after, broker.DateMs() + within_ms);
+    losses.is_certain = true;
+  }
+  return losses;
 }
 
 void LocalAdmin::AlterClusterConfig(const OptionChanges& changes, Callback<Status> done) {

@@ -21,6 +21,7 @@ class LocalAdmin final : public TrashAdmin, public ConfigAdmin {
 
   std::vector<DynamicOption> DynamicOptions() const override;
   Status CheckCurrent() const override;
+  Result<OptionLosses> LossesOf(const OptionChanges& changes, int64_t within_ms) const override;
   void AlterClusterConfig(const OptionChanges& changes, Callback<Status> done) override;
 
  private:

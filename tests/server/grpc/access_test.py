@@ -120,6 +120,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Preview/CreateAcls": ("alter", {}),
     "Preview/DeleteAcls": ("alter", {}),
     "Preview/AlterQuotas": ("alter_configs", {}),
+    "Preview/AlterClusterConfig": ("alter_configs", {}),
 }
 
 
