@@ -28,10 +28,13 @@ jangada_library(jangada_console_sessions COLD
   PUBLIC jangada_config jangada_oauth jangada_security
   PRIVATE jangada_console_access jangada_log nlohmann_json::nlohmann_json)
 
+jangada_library(jangada_console_records SOURCES records_json.cc
+  PUBLIC jangada_proto PRIVATE jangada_base nlohmann_json::nlohmann_json)
+
 jangada_library(jangada_console COLD
   SOURCES console.cc decode_api.cc decoder_process.cc json_api.cc pages.cc sign_in/sign_in.cc
     ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
   PUBLIC jangada_config
-  PRIVATE jangada_console_access jangada_console_sessions jangada_grpc jangada_grpc_tls jangada_proto jangada_thread_executor
-    jangada_log
+  PRIVATE jangada_console_access jangada_console_records jangada_console_sessions jangada_grpc jangada_grpc_tls jangada_proto
+    jangada_thread_executor jangada_log
   PRECOMPILED jangada_grpc_headers)

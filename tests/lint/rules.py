@@ -58,6 +58,7 @@ WALLS = {
                         "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
+                    "server/console/records_json.h",
                     "server/controller/barrier_call.cc", "server/controller/security_records", "server/controller/quota_records",
                     "server/controller/queue_records", "server/controller/backup_records", "server/controller/mirror_records",
                     "server/controller/records_uuid.h", "server/bucket/chunk.cc", "server/backup/",

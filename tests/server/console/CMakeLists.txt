@@ -1,6 +1,7 @@
+find_package(nlohmann_json REQUIRED)
 jangada_test(console_tests
-  SOURCES access_test.cc sign_in_parts_test.cc
-  LIBS jangada_console_access jangada_console_sessions)
+  SOURCES access_test.cc records_json_test.cc sign_in_parts_test.cc
+  LIBS jangada_console_access jangada_console_records jangada_console_sessions nlohmann_json::nlohmann_json)
 
 jangada_python_test(console_api_test FILE api_test.py LABELS integration)
 jangada_python_test(console_decode_api_test FILE decode_api_test.py LABELS integration)
