@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "client/rpc/reply.h"
@@ -21,7 +22,11 @@ namespace jangada::client {
 struct RecordPlace {
   TopicPartition where;
   int64_t offset = 0;
-  friend auto operator<=>(const RecordPlace&, const RecordPlace&) = default;
+  friend bool operator==(const RecordPlace&, const RecordPlace&) = default;
+  /// Offsets mostly differ, so a look-up seldom compares the topics' names.
+  friend auto operator<=>(const RecordPlace& a, const RecordPlace& b) {
+    return std::tie(a.offset, a.where) <=> std::tie(b.offset, b.where);
+  }
 };
 
 /// As the message Settlement of queue.proto.
