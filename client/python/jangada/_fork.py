@@ -7,6 +7,8 @@ A program in C, such as uWSGI, can fork without Python's hooks. Its child is rec
 use of a client. It may connect only if the parent was idle, so under uWSGI the parent's writes leave no stream open.
 """
 
+import contextlib
+import mmap
 import os
 import sys
 import threading
@@ -21,6 +23,7 @@ from ._waiting import BLOCKING, Deadline, Signal, run
 FINISH_SECONDS = 0.5  # for single calls to get their answers, since not all of them can be repeated
 PART_SECONDS = 2.0  # for nodes to end the streams of queue workers, whose locks then stay
 LEAVE_SECONDS = 10.0  # for threads to leave gRPC once their calls are cancelled; they usually need milliseconds
+_MADV_WIPEONFORK = 18  # of Linux; the module mmap has no name for it
 
 
 class Connected(Protocol):
@@ -174,8 +177,22 @@ class Process:
             client._after_fork()
 
 
+def _page_that_forks_wipe() -> mmap.mmap | None:
+    """Every fork fills the child's copy with zeros. None: this system cannot do that."""
+    if sys.platform == "linux":
+        page = mmap.mmap(-1, mmap.PAGESIZE, flags=mmap.MAP_PRIVATE)
+        try:
+            page.madvise(-1)  # an emulator that takes this advice ignores all
+        except OSError:
+            with contextlib.suppress(OSError):
+                page.madvise(_MADV_WIPEONFORK)
+                return page
+    return None
+
+
 _current = Process(may_connect=True)
 _ready_pid = _current.pid  # the process whose clients are its own
+_page = _page_that_forks_wipe()  # begins with 1 in that process, which spares each record a system call
 _renewals: dict[int, threading.RLock] = {}  # by process id, since a lock of the parent may be held for good
 _parents: list[object] = []
 
@@ -183,11 +200,15 @@ _parents: list[object] = []
 def notice() -> None:
     """The first call in a child renews the clients. So call it before reading what `_after_fork` replaces."""
     global _ready_pid
+    if _page is not None and _page[0]:
+        return
     if (pid := os.getpid()) != _ready_pid:
         with _renewals.setdefault(pid, threading.RLock()):
             if _current.pid != pid:  # else another thread was first, or the renewal itself asks
                 _current.become_child()
                 _ready_pid = pid
+    elif _page is not None:
+        _page[0] = 1
 
 
 def current() -> Process:
