@@ -26,8 +26,8 @@ class PartitionQueueTest(unittest.TestCase):
         self.queue.identity = Identity(7, 0)
         self.batches = [Batch(Receipt(0), number, 0) for number in range(8)]
         for batch in self.batches:
-            batch.records.add()
-            batch.records.add()
+            batch.records.append((None, b"", b"", None))
+            batch.records.append((None, b"", b"", None))
         self.queue.batches.extend(self.batches)
         self.assertEqual(self.sequences(), [0])
         self.queue.on_ack(self.batches[0], 0, now=0)

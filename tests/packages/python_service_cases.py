@@ -266,7 +266,7 @@ class ConsumerTest(OneNodeCase):
     def test_answers_that_bring_nothing_are_no_progress(self) -> None:
         def consume(*_: object, **__: object) -> Any:
             def answers() -> Any:
-                yield log_pb2.ConsumeResponse(topic=self.topic, next_offset=0), 0
+                yield log_pb2.ConsumeResponse(topic=self.topic, next_offset=0).SerializeToString()
                 raise broken
 
             return mock.MagicMock(__iter__=lambda _: answers())

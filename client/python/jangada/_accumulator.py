@@ -78,9 +78,9 @@ class Accumulator:
         def target_of(batch: Batch, index: int) -> int:
             if batch.first + index in batch.receipt.pinned:
                 return queue.partition
-            record = batch.records[index]
+            key = batch.records[index][0]
             try:
-                chosen = choose(record.key, count) if record.HasField("key") else None
+                chosen = None if key is None else choose(key, count)
             except Exception:  # of the program's partitioner; the record fails with the denial
                 return queue.partition
             return queue.partition % count if chosen is None else chosen

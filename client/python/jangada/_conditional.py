@@ -8,9 +8,10 @@ from typing import NamedTuple
 
 from ._errors import JangadaError
 from ._nodes import Nodes
+from ._plain_records import add_records
 from ._producer import check
-from ._records import Message, TopicPartition
-from .v1 import common_pb2, log_pb2
+from ._records import Fields, Message, TopicPartition
+from .v1 import log_pb2
 
 MAX_IDLE_PRODUCERS = 10_000
 _LAST_SEQUENCE = 0x7FFFFFFF
@@ -32,15 +33,13 @@ class _Producer(NamedTuple):
     sequence: int
 
 
-def _record(message: Message, partition: int, now_ms: int) -> common_pb2.Record:
+def _record(message: Message, partition: int, now_ms: int) -> Fields:
     if not isinstance(message, Message):
         raise TypeError(f"messages are jangada.Message, not {type(message).__name__}")
     if message.partition not in (None, partition):
         raise ValueError(f"a message names partition {message.partition}, but all go to partition {partition}")
     timestamp_ms = now_ms if message.timestamp_ms is None else message.timestamp_ms
-    record = check(message.value, message.key, message.headers, timestamp_ms, partition).whole
-    assert record is not None  # it has a timestamp
-    return record
+    return check(message.value, message.key, message.headers, timestamp_ms, partition).fields
 
 
 class ConditionalWriter:
@@ -66,12 +65,13 @@ class ConditionalWriter:
                                                                              timeout=seconds))
         return self._send(where, expected_offset, records, _Producer(fresh.producer_id, 0))
 
-    def _send(self, where: TopicPartition, expected_offset: int, records: list[common_pb2.Record],
+    def _send(self, where: TopicPartition, expected_offset: int, records: list[Fields],
               producer: _Producer) -> AppendOutcome:
         """After an error the producer is dropped, since its next sequence number is not known."""
         request = log_pb2.AppendAtRequest(expected_offset=expected_offset, produce=log_pb2.ProduceRequest(
-            topic=where.topic, partition=where.partition, records=records, producer_id=producer.id, producer_epoch=0,
+            topic=where.topic, partition=where.partition, producer_id=producer.id, producer_epoch=0,
             base_sequence=producer.sequence))
+        add_records(request.produce, records)
         answer = self._nodes.call(lambda node, seconds: node.log.AppendAt(request, timeout=seconds))
         self._give_back(where, _Producer(producer.id, producer.sequence + (len(records) if answer.appended else 0)))
         return AppendOutcome(answer.appended, answer.end_offset)

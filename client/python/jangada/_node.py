@@ -22,11 +22,6 @@ from .v1 import (
 )
 
 
-def _with_size(wire: bytes) -> tuple[log_pb2.ConsumeResponse, int]:
-    """The message's own ByteSize would serialize it again."""
-    return log_pb2.ConsumeResponse.FromString(wire), len(wire)
-
-
 class Node:
     """Safe to share between threads. Quotas know the client by `client_id`."""
 
@@ -44,8 +39,8 @@ class Node:
         self._named_as = [("jangada-client-id", client_id)] if client_id else []
         channel = self.connection.channel(self._metadata)
         self.log = log_pb2_grpc.LogStub(channel)
-        self.consume = channel.unary_stream("/jangada.v1.Log/Consume", response_deserializer=_with_size,
-                                            request_serializer=log_pb2.ConsumeRequest.SerializeToString)
+        self.consume: grpc.UnaryStreamMultiCallable[log_pb2.ConsumeRequest, bytes] = channel.unary_stream(
+            "/jangada.v1.Log/Consume", request_serializer=log_pb2.ConsumeRequest.SerializeToString)
         self.admin = admin_pb2_grpc.AdminStub(channel)
         self.auth = auth_pb2_grpc.AuthStub(channel)
         self.groups = group_pb2_grpc.ConsumerGroupStub(channel)

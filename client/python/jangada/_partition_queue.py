@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ._delivery import Outcome, Receipt
 from ._errors import JangadaError, after_attempts
-from .v1 import log_pb2
+from ._records import Fields
 
 MAX_IN_FLIGHT = 5  # a partition remembers so many batches of a producer
 BACKOFF_SECONDS = 0.1
@@ -32,8 +32,7 @@ class Batch:
     def __init__(self, receipt: Receipt, opened_at: float, opened_ms: int) -> None:
         self.receipt = receipt
         self.first = 0  # of the receipt's records
-        self.message = log_pb2.ProduceRequest()  # only its records; constant once the batch takes no more
-        self.records = self.message.records
+        self.records: list[Fields] = []  # constant once the batch takes no more
         self.size = 0
         self.opened_at = opened_at
         self.opened_ms = opened_ms

@@ -2,6 +2,7 @@
 
 import functools
 import operator
+import struct
 import zlib
 from collections.abc import Callable
 from typing import Literal
@@ -18,10 +19,9 @@ def murmur2(data: bytes) -> int:
     mask, multiplier = 0xFFFFFFFF, 0x5BD1E995
     hashed = 0x9747B28C ^ len(data)
     whole = len(data) // 4 * 4
-    for i in range(0, whole, 4):
-        word = int.from_bytes(data[i:i + 4], "little") * multiplier & mask
-        word = (word ^ word >> 24) * multiplier & mask
-        hashed = hashed * multiplier & mask ^ word
+    for word in struct.unpack_from(f"<{whole // 4}I", data):
+        word = word * multiplier & mask
+        hashed = (hashed * multiplier ^ (word ^ word >> 24) * multiplier) & mask
     if whole < len(data):
         hashed = (hashed ^ int.from_bytes(data[whole:], "little")) * multiplier & mask
     hashed = (hashed ^ hashed >> 13) * multiplier & mask

@@ -10,6 +10,7 @@ from ._errors import JangadaError
 from ._node import Node
 from ._nodes import Nodes, StreamHandle
 from ._partition_queue import Batch, Identity, PartitionQueue
+from ._plain_records import add_records
 from ._tokens import Renewal, TokenRefused
 from ._waiting import start_thread
 from .v1 import log_pb2
@@ -78,10 +79,10 @@ class ProduceStream:
         producer_id, epoch = attempt.identity
         if self._codec:
             request.batch = _record_batch.encode(
-                list(attempt.batch.records), self._codec, now_ms=attempt.batch.opened_ms, producer_id=producer_id,
+                attempt.batch.records, self._codec, now_ms=attempt.batch.opened_ms, producer_id=producer_id,
                 epoch=epoch, sequence=attempt.sequence, transactional=bool(self._transactional_id))
         else:
-            request.CopyFrom(attempt.batch.message)
+            add_records(request, attempt.batch.records)
             request.producer_id, request.producer_epoch, request.base_sequence = producer_id, epoch, attempt.sequence
         request.topic, request.partition = attempt.queue.topic, attempt.queue.partition
         request.timeout_ms, request.transactional_id = attempt.timeout_ms, self._transactional_id

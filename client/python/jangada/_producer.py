@@ -3,23 +3,23 @@
 import contextlib
 import operator
 import random
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
+from . import _plain_records, _record_batch
 from ._delivery import Receipt, in_callback, wait_for_producer
 from ._errors import LOG, JangadaError, closed
 from ._nodes import Nodes
 from ._partitioners import Choose
-from ._records import Data, HeaderName, Headers, Message, Position
+from ._records import Data, Fields, HeaderName, Headers, Message, Position
 from ._sender import Sender, SenderOptions
 from ._topics import PartitionCounts
 from ._waiting import Deadline, Signal, Waiter
-from .v1 import common_pb2
 
 RECORD_OVERHEAD_BYTES = 16  # in a stored batch
-HEADER_OVERHEAD_BYTES = 8
 MAX_RECORD_BYTES = (16 << 20) - (64 << 10)  # a larger one would break the stream that all records share
 _INT31 = 0x7FFFFFFF
+_INT63 = 0x7FFFFFFFFFFFFFFF
 
 
 def _bytes(data: Data) -> bytes | None:
@@ -36,41 +36,54 @@ def _bytes(data: Data) -> bytes | None:
                         "it first, or give the Producer a serializer") from None
 
 
-def _header(name: str | bytes, value: Data) -> common_pb2.RecordHeader:
-    if isinstance(name, HeaderName):
-        name = name.raw
+def _raw_name(name: object) -> bytes:
     if isinstance(name, str):
-        return common_pb2.RecordHeader(key=name, value=_bytes(value))
+        return name.raw if isinstance(name, HeaderName) else name.encode()
     if not isinstance(name, bytes):
         raise TypeError(f"the name of a header is str or bytes, not {type(name).__name__}")
-    text = name.decode(errors="replace")
-    return common_pb2.RecordHeader(key=text, raw_key=b"" if text.encode() == name else name, value=_bytes(value))
+    return name
+
+
+def _headers(headers: Any, is_compressed: bool) -> bytes:
+    """As Fields has them."""
+    if (kind := type(headers)) is dict or (kind is not list and kind is not tuple and isinstance(headers, Mapping)):
+        headers = headers.items()
+    start_of = _record_batch.header_start if is_compressed else _plain_records.header_start
+    encoded = []
+    for name, value in headers:
+        if type(name) is not str:
+            name = _raw_name(name)
+        if type(value) is not bytes and (value := _bytes(value)) is None:
+            encoded.append(start_of(name, None))
+        else:
+            encoded.append(start_of(name, len(value)) + value)
+    return _record_batch.signed_varint(len(encoded)) + b"".join(encoded) if is_compressed else b"".join(encoded)
+
+
+def _timestamp(timestamp_ms: int) -> int:
+    if not -_INT63 - 1 <= (timestamp_ms := operator.index(timestamp_ms)) <= _INT63:
+        raise ValueError(f"timestamp_ms is a number of milliseconds since 1970 that fits 64 bits, not {timestamp_ms}")
+    return timestamp_ms
 
 
 class Checked(NamedTuple):
-    """A record that Sender.offer takes."""
+    """A record that Sender.offer takes. Nothing can fail when it is put into a request."""
 
-    key: bytes | None
-    value: bytes | None
-    whole: common_pb2.Record | None  # if it has more than key and value
+    fields: Fields
     size: int
     partition: int | None
 
 
-def check(value: Data, key: Data, headers: Headers, timestamp_ms: int | None, partition: int | None) -> Checked:
-    key, value, whole = _bytes(key), _bytes(value), None
-    size = RECORD_OVERHEAD_BYTES + len(key or b"") + len(value or b"")
-    if headers or timestamp_ms is not None:
-        pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
-        whole = common_pb2.Record(key=key, value=value, timestamp_ms=timestamp_ms,
-                                  headers=[_header(name, one) for name, one in pairs])
-        size = RECORD_OVERHEAD_BYTES + whole.ByteSize()
+def check(value: Data, key: Data, headers: Headers, timestamp_ms: int | None, partition: int | None,
+          is_compressed: bool = False) -> Checked:
+    key, value, encoded = _bytes(key), _bytes(value), _headers(headers, is_compressed) if headers else b""
+    size = RECORD_OVERHEAD_BYTES + len(key or b"") + len(value or b"") + len(encoded)
     if size > MAX_RECORD_BYTES:
         raise JangadaError(f"a record has {size} bytes; split it into records of at most {MAX_RECORD_BYTES}",
                            "RECORD_TOO_LARGE")
     if partition is not None and not 0 <= operator.index(partition) <= _INT31:
         raise JangadaError(f"partitions count from 0, so there is no partition {partition}", "INVALID_ARGUMENT")
-    return Checked(key, value, whole, size, partition)
+    return Checked((key, value, encoded, None if timestamp_ms is None else _timestamp(timestamp_ms)), size, partition)
 
 
 class Writer:
@@ -79,9 +92,13 @@ class Writer:
     def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions, choose: Choose) -> None:
         self.sender = Sender(nodes, counts, options, choose)
         self._choose = choose
+        self._is_compressed = options.codec is not None
         self._counts = counts
         self._counts_in_use: dict[str, int] = {}  # as they were when the topic's last batch was begun
         self._turns: dict[str, int] = {}  # where each topic's records without a key go
+
+    def _check(self, one: Message) -> Checked:
+        return check(one.value, one.key, one.headers, one.timestamp_ms, one.partition, self._is_compressed)
 
     def _next_turn(self, topic: str, count: int) -> int:
         last = self._turns.get(topic, random.randrange(count))
@@ -92,9 +109,9 @@ class Writer:
 
     def _fixed_partition(self, count: int, record: Checked) -> int | None:
         """None: any will do."""
-        if record.partition is not None or record.key is None:
+        if record.partition is not None or (key := record.fields[0]) is None:
             return record.partition
-        return self._choose(record.key, count)
+        return self._choose(key, count)
 
     def _partition_of(self, topic: str, count: int, record: Checked) -> int:
         if (partition := self._fixed_partition(count, record)) is not None:
@@ -114,27 +131,24 @@ class Writer:
             if key is not None:
                 key = key if type(key) is bytes else _bytes(key) or b""
                 size += len(key)
-            pairs: Sequence[tuple[str, bytes | None]] = ()
+            encoded = b""
             if headers:
                 if (kind := type(headers)) is not dict and kind is not list and kind is not tuple:
-                    return None
-                pairs = []
-                for name, one in headers.items() if kind is dict else headers:
-                    if type(name) is not str or not name.isascii():
-                        return None
-                    pairs.append((name, one := one if type(one) is bytes else _bytes(one)))
-                    size += HEADER_OVERHEAD_BYTES + len(name) + len(one or b"")
+                    return None  # `send` must be able to read them again
+                size += len(encoded := _headers(headers, self._is_compressed))
+            if timestamp_ms is not None:
+                timestamp_ms = _timestamp(timestamp_ms)
             is_pinned = partition is not None
             if partition is None and (key is None or (partition := self._choose(key, count)) is None):
                 partition = self._turns.get(topic, count)
-            return self.sender.join(topic, partition, key, value, pairs, timestamp_ms, size, is_pinned)
+            return self.sender.join(topic, partition, (key, value, encoded, timestamp_ms), size, is_pinned)
         except BaseException as error:
             self.sender.note_unqueued(error)
             raise
 
     async def send(self, waiter: Waiter, topic: str, message: Message) -> tuple[Receipt, int]:
         try:
-            record = check(message.value, message.key, message.headers, message.timestamp_ms, message.partition)
+            record = self._check(message)
             count = await self._counts.count(waiter, topic)
             if count < self._counts_in_use.get(topic, 0) and not in_callback():
                 # The topic was created again. This record must not overtake those that have yet to be placed again.
@@ -147,14 +161,14 @@ class Writer:
             raise
 
     async def _place(self, waiter: Waiter, topic: str, partition: int, record: Checked) -> tuple[Receipt, int]:
-        is_pinned = record.partition is not None
-        while isinstance(placed := self.sender.offer(topic, partition, *record[:4], is_pinned), Signal):
+        fields, size, is_pinned = record.fields, record.size, record.partition is not None
+        while isinstance(placed := self.sender.offer(topic, partition, fields, size, is_pinned), Signal):
             await waiter.wait(placed)
         return placed
 
     async def write(self, waiter: Waiter, topic: str, messages: Iterable[Message]) -> list[Position]:
         """Sends and waits. The records without a key stay together, in their order."""
-        records = [check(one.value, one.key, one.headers, one.timestamp_ms, one.partition) for one in messages]
+        records = [self._check(message) for message in messages]
         count = await self._counts.count(waiter, topic)
         partitions = [self._fixed_partition(count, record) for record in records]
         turn = self._next_turn(topic, count)
@@ -162,7 +176,9 @@ class Writer:
         errors: list[JangadaError] = []
         try:
             for record, partition in zip(records, partitions, strict=True):
-                placed.append(await self._place(waiter, topic, turn if partition is None else partition, record))
+                partition, is_pinned = turn if partition is None else partition, record.partition is not None
+                placed.append(self.sender.join(topic, partition, record.fields, record.size, is_pinned)
+                              or await self._place(waiter, topic, partition, record))
         except JangadaError as error:
             errors.append(error)
         for receipt in {receipt for receipt, _ in placed}:

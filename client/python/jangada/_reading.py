@@ -9,11 +9,12 @@ from typing import Any, Literal, NamedTuple, SupportsIndex
 
 import grpc
 
+from ._decoding import decode
 from ._errors import LOG, JangadaError
 from ._node import Node
 from ._nodes import Nodes, StreamHandle
 from ._offsets import ISOLATIONS, Isolation, Place, ask_once, list_offsets
-from ._records import HeaderName, Record, TopicPartition, new_record
+from ._records import Record, TopicPartition
 from ._trail import ANY_RECORD_BYTES
 from .v1 import admin_pb2, common_pb2, log_pb2
 
@@ -61,7 +62,7 @@ class Piece(NamedTuple):
     """Records of one partition, perhaps none, and where it goes on after them."""
 
     where: TopicPartition
-    records: list[Record[Any, Any]]
+    records: Sequence[Record[Any, Any]]
     next_offset: int
     size: int = 0
     goes_back: bool = False  # because the partition has lost records that were read
@@ -75,24 +76,6 @@ class Setback(NamedTuple):
     released: list[TopicPartition]  # with the culprits
     patience: float  # how many seconds the culprits get at their next try
     is_first_miss: bool = False  # as in any election, which is worth no warning
-
-
-def _raw_name(header: common_pb2.RecordHeader) -> HeaderName:
-    name = HeaderName(header.key)
-    name.raw = header.raw_key
-    return name
-
-
-def _decode(response: log_pb2.ConsumeResponse, size: int) -> Piece:
-    topic, partition = response.topic, response.partition
-    records: list[Record[Any, Any]] = [
-        new_record(partition, record.offset, record.key if record.HasField("key") else None,
-                   record.value or (b"" if record.HasField("value") else None),
-                   tuple((_raw_name(one) if one.raw_key else one.key, one.value if one.HasField("value") else None)
-                         for one in record.headers)
-                   if record.headers else (), record.timestamp_ms, topic)
-        for record in response.records]
-    return Piece(TopicPartition(topic, partition), records, response.next_offset, size)
 
 
 class Reading:
@@ -237,8 +220,9 @@ class Reading:
         if tokens := self._nodes.tokens:
             seconds = min(seconds, tokens.stream_seconds())
         try:
-            for response, size in handle.hold(node.consume(request, timeout=seconds)):
-                piece = _decode(response, size)
+            for wire in handle.hold(node.consume(request, timeout=seconds)):
+                response = decode(wire)
+                piece = Piece(response.where, response.records, response.next_offset, len(wire))
                 position = self._positions[piece.where]
                 has_moved = response.next_offset != (response.log_start_offset if position is None else position)
                 if not (piece.records or has_moved or response.end_reached):

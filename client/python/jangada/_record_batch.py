@@ -1,5 +1,6 @@
 """Kafka's RecordBatch v2, the form in which a node takes compressed records and stores them as they are."""
 
+import functools
 import gzip
 import importlib
 import struct
@@ -9,12 +10,12 @@ lazy from compression import zstd  # a Python may be built without it
 
 import google_crc32c
 
-from .v1 import common_pb2
+from ._records import Fields
 
 Compression = Literal["none", "gzip", "lz4", "zstd"]
 _TRANSACTIONAL = 0x10
 _MAGIC = 2
-_SHORT_VARINTS = [bytes([number << 1]) for number in range(64)]
+_ABSENT = b"\1"  # the length -1
 
 
 class Codec(NamedTuple):
@@ -45,35 +46,50 @@ def codec_named(name: Compression) -> Codec | None:
     return Codec(3, lz4)
 
 
-def _varint(number: int) -> bytes:
-    if 0 <= number < 64:
-        return _SHORT_VARINTS[number]
-    rest = number << 1 if number >= 0 else ~number << 1 | 1
+def varint(number: int) -> bytes:
+    """REQUIRES: it is not negative."""
     encoded = bytearray()
-    while rest > 0x7F:
-        encoded.append(rest & 0x7F | 0x80)
-        rest >>= 7
-    encoded.append(rest)
+    while number > 0x7F:
+        encoded.append(number & 0x7F | 0x80)
+        number >>= 7
+    encoded.append(number)
     return bytes(encoded)
 
 
-def _sized(data: bytes, is_present: bool) -> bytes:
-    return _varint(len(data)) + data if is_present else b"\1"
+@functools.lru_cache(maxsize=1 << 14)
+def signed_varint(number: int) -> bytes:
+    return varint(number << 1 if number >= 0 else ~number << 1 | 1)
 
 
-def _record(record: common_pb2.Record, offset_delta: int, timestamp_delta: int) -> bytes:
-    parts = [b"\0", _varint(timestamp_delta), _varint(offset_delta), _sized(record.key, record.HasField("key")),
-             _sized(record.value, record.HasField("value")), _varint(len(record.headers))]
-    for header in record.headers:
-        parts += (_sized(header.raw_key or header.key.encode(), True), _sized(header.value, header.HasField("value")))
-    return _sized(b"".join(parts), True)
+@functools.lru_cache(maxsize=1 << 12)
+def header_start(name: str | bytes, length: int | None) -> bytes:
+    """A header up to the `length` bytes of its value. None: it has no value."""
+    raw = name.encode() if isinstance(name, str) else name
+    return signed_varint(len(raw)) + raw + (_ABSENT if length is None else signed_varint(length))
 
 
-def encode(records: Sequence[common_pb2.Record], codec: Codec, *, now_ms: int, producer_id: int, epoch: int,
-           sequence: int, transactional: bool) -> bytes:
+def _body(records: Sequence[Fields], times: Sequence[int]) -> bytes:
+    parts: list[bytes] = []
+    last_ms, start = times[0], b"\0\0"  # the attributes, and the time since the first record
+    for index, (key, value, headers, _) in enumerate(records):
+        if times[index] != last_ms:
+            last_ms = times[index]
+            start = b"\0" + signed_varint(last_ms - times[0])
+        head = start + signed_varint(index) + (_ABSENT if key is None else signed_varint(len(key)) + key)
+        if value is None:
+            head, value = head + _ABSENT, b""
+        else:
+            head += signed_varint(len(value))
+        tail = headers or b"\0"
+        parts += (signed_varint(len(head) + len(value) + len(tail)), head, value, tail)
+    return b"".join(parts)
+
+
+def encode(records: Sequence[Fields], codec: Codec, *, now_ms: int, producer_id: int, epoch: int, sequence: int,
+           transactional: bool) -> bytes:
     """Records without a timestamp get `now_ms`."""
-    times = [record.timestamp_ms if record.HasField("timestamp_ms") else now_ms for record in records]
-    body = b"".join([_record(record, index, times[index] - times[0]) for index, record in enumerate(records)])
+    times = [now_ms if timestamp_ms is None else timestamp_ms for _, _, _, timestamp_ms in records]
+    body = _body(records, times)
     checked = struct.pack(">hiqqqhii", codec.attribute | (_TRANSACTIONAL if transactional else 0), len(records) - 1,
                           times[0], max(times), producer_id, epoch, sequence, len(records)) + codec.compress(body)
     counted = struct.pack(">ibI", -1, _MAGIC, google_crc32c.value(checked)) + checked

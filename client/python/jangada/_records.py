@@ -1,11 +1,14 @@
 """What is written to a topic, and what is read from it."""
 
-from collections.abc import Buffer, Mapping, Sequence
+from collections.abc import Buffer, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 type Data = Buffer | str | None
 type Headers = Mapping[str, Data] | Sequence[tuple[str | bytes, Data]]
+# A producer's record once it is checked: key, value, headers and timestamp. The headers are encoded already, as
+# _record_batch or _plain_records needs them, and are empty if it has none.
+type Fields = tuple[bytes | None, bytes | None, bytes, int | None]
 
 
 class HeaderName(str):
@@ -51,22 +54,21 @@ class Record[Key = bytes, Value = bytes]:
 
 
 class _OpenRecord(Record[Any, Any]):
-    """Becomes a Record once it is filled. A frozen dataclass's own constructor takes twice as long."""
+    """Becomes a Record once it is filled. A frozen dataclass's own constructor takes several times as long."""
 
     __slots__ = ()
     __setattr__ = object.__setattr__
     __delattr__ = object.__delattr__  # Python assigns directly only if both are the defaults
-
-    def __init__(self: Any, partition: int, offset: int, key: bytes | None, value: bytes | None,
-                 headers: tuple[tuple[str, bytes | None], ...], timestamp_ms: int, topic: str) -> None:
-        self.partition = partition
-        self.offset = offset
-        self.key = key
-        self.value = value
-        self.headers = headers
-        self.timestamp_ms = timestamp_ms
-        self.topic = topic
-        self.__class__ = Record
+    __init__ = object.__init__
 
 
-new_record = _OpenRecord
+def new_records(rows: Iterable[tuple[Any, ...]]) -> list[Record[Any, Any]]:
+    """Each row has the arguments of Record."""
+    records = []
+    blank: Any = _OpenRecord
+    for row in rows:
+        one = blank()
+        one.partition, one.offset, one.key, one.value, one.headers, one.timestamp_ms, one.topic = row
+        one.__class__ = Record
+        records.append(one)
+    return records

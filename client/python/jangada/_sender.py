@@ -11,7 +11,6 @@ import math
 import threading
 import time
 import weakref
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 from . import _ending, _fork
@@ -23,10 +22,11 @@ from ._partition_queue import Identity, PartitionQueue
 from ._partitioners import Choose
 from ._produce_stream import ProduceStream, Try
 from ._record_batch import Codec
+from ._records import Fields
 from ._send_window import SendWindow
 from ._topics import PartitionCounts
 from ._waiting import Signal, start_thread
-from .v1 import common_pb2, log_pb2
+from .v1 import log_pb2
 
 TICK_SECONDS = 0.1
 IDLE_SECONDS = 5.0
@@ -79,9 +79,9 @@ class Sender:
 
     # ---- for the producer ----
 
-    def offer(self, topic: str, partition: int, key: bytes | None, value: bytes | None,
-              whole: common_pb2.Record | None, size: int, is_pinned: bool) -> tuple[Receipt, int] | Signal:
-        """Queues `whole`, or else a record of key and value. A signal: there is no room until it is set."""
+    def offer(self, topic: str, partition: int, record: Fields, size: int,
+              is_pinned: bool) -> tuple[Receipt, int] | Signal:
+        """Queues a record. A signal: there is no room until it is set."""
         held = self._held
         with self._lock:
             if refusal := self._refusal or held.doom:
@@ -93,10 +93,7 @@ class Sender:
                 if batch is None:
                     return held.room
             index = len(batch.records)
-            if whole is None:
-                batch.records.add(key=key, value=value)
-            else:
-                batch.records.append(whole)
+            batch.records.append(record)
             if is_pinned:
                 batch.receipt.pinned.add(index)
             batch.size += size
@@ -105,25 +102,16 @@ class Sender:
                 self._wake(queue)
             return batch.receipt, index
 
-    def join(self, topic: str, partition: int, key: bytes | None, value: bytes,
-             headers: Sequence[tuple[str, bytes | None]], timestamp_ms: int | None,
-             size: int, is_pinned: bool) -> tuple[Receipt, int] | None:
+    def join(self, topic: str, partition: int, record: Fields, size: int,
+             is_pinned: bool) -> tuple[Receipt, int] | None:
         """`offer` for a batch that is there and has room. There is none while records are refused."""
         held = self._held
         with self._lock:
             queue = held.queues.get((topic, partition))
             if queue is None or (batch := queue.open) is None or batch.size + size > queue.batch_bytes:
                 return None
-            index = len(records := batch.records)
-            try:
-                record = records.add(key=key, value=value)
-                for name, one in headers:
-                    record.headers.add(key=name, value=one)
-                if timestamp_ms is not None:
-                    record.timestamp_ms = timestamp_ms
-            except BaseException:
-                del records[index:]  # `send` raises, so no part of the record may be written
-                raise
+            index = len(batch.records)
+            batch.records.append(record)
             if is_pinned:
                 batch.receipt.pinned.add(index)
             batch.size += size

@@ -8,6 +8,8 @@ reading goes back to the first record that a later leader wrote.
 import time
 from typing import NamedTuple
 
+import google_crc32c
+
 from ._errors import JangadaError
 from ._nodes import Nodes
 from ._offsets import Answer
@@ -20,6 +22,11 @@ ANY_RECORD_BYTES = 0x7FFFFFFF
 
 def _epoch_of(batch: bytes) -> int:
     return int.from_bytes(batch[_EPOCH_AT:_EPOCH_AT + 4], "big", signed=True)
+
+
+def _digest(record: Record | common_pb2.Record) -> int:
+    """Python's own hash of a large value would take six times as long."""
+    return hash((record.timestamp_ms, record.key or b"", google_crc32c.value(record.value or b"")))
 
 
 class _Mark(NamedTuple):
@@ -59,7 +66,7 @@ class Log:
             return False
         if not answer.records or (found := answer.records[0]).offset != mark.offset:
             return answer.next_offset > mark.offset and not self._is_compacted  # a quota may empty the answer
-        return hash((found.timestamp_ms, found.key, found.value)) != mark.digest
+        return _digest(found) != mark.digest
 
     def end_of_epoch(self, epoch: int, end: int) -> int:
         """The first offset that a later leader wrote, or `end`. In doubt it answers an earlier one."""
@@ -94,7 +101,7 @@ class Trail:
         now = time.monotonic()
         if self._newest and now - self._noted_at > self._pause:
             self._before_pause, self._pause = self._newest, now - self._noted_at
-        self._newest = _Mark(record.offset, hash((record.timestamp_ms, record.key or b"", record.value or b"")))
+        self._newest = _Mark(record.offset, _digest(record))
         self._noted_at, self.has_grown = now, True
 
     def check(self, log: Log, end: Answer) -> bool:

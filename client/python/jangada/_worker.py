@@ -7,11 +7,11 @@ from typing import Any, Self
 
 from ._base import MAX_SECONDS, BaseClient, _check_functions, _check_range
 from ._claims import Claim, Delivery, Wire
+from ._decoding import headers_of
 from ._errors import closed
 from ._queues import topic_names
-from ._reading import _raw_name
 from ._receiver import Receiver, Request
-from ._records import Record
+from ._records import Record, new_records
 from ._settlement import Settlement
 from ._waiting import BLOCKING, Deadline, Waiter, run
 
@@ -159,11 +159,9 @@ class BaseWorker[Key = bytes, Value = bytes]:
         record, (of_key, of_value) = delivery.record, self._deserializers
         key = record.key if record.HasField("key") else None
         value = record.value if record.HasField("value") else None
-        headers = tuple((_raw_name(one) if one.raw_key else one.key, one.value if one.HasField("value") else None)
-                        for one in record.headers)
-        return Record(delivery.partition, record.offset, of_key(key) if of_key and key is not None else key,
-                      of_value(value) if of_value and value is not None else value, headers, record.timestamp_ms,
-                      delivery.topic)
+        return new_records([(delivery.partition, record.offset, of_key(key) if of_key and key is not None else key,
+                             of_value(value) if of_value and value is not None else value, headers_of(record),
+                             record.timestamp_ms, delivery.topic)])[0]
 
 
 class Worker[Key = bytes, Value = bytes](BaseWorker[Key, Value]):
