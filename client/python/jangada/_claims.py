@@ -7,6 +7,7 @@ all of it.
 
 import itertools
 import time
+from collections import OrderedDict
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -48,7 +49,8 @@ class Claims:
         self._queue = queue
         self._timeout = timeout
         self._all: dict[Place, Claim] = {}
-        self._unseen: dict[Claim, None] = {}  # in the order of their deliveries
+        # In the order of their deliveries. To find its first key, a plain dict walks over all that were deleted.
+        self._unseen: OrderedDict[Claim, None] = OrderedDict()
         self._due: dict[Claim, None] = {}  # to be sent: the settlement, or else a renewal
         self._resting: list[Claim] = []  # their settlements are sent again after the next tick
         self._failures: list[tuple[Place, JangadaError]] = []  # not logged yet
@@ -62,9 +64,9 @@ class Claims:
     # ---- the program ----
 
     def take(self) -> tuple[Claim, Delivery] | None:
-        if (claim := next(iter(self._unseen), None)) is None:
+        if not self._unseen:
             return None
-        del self._unseen[claim]
+        claim, _ = self._unseen.popitem(last=False)
         delivery, claim.delivery = claim.delivery, None
         assert delivery is not None
         return claim, delivery
@@ -77,7 +79,7 @@ class Claims:
                reason: str = "") -> Settlement:
         """REQUIRES: it is not settled."""
         claim.outcome, claim.delay_ms, claim.settlement = outcome, delay_ms, Settlement()
-        claim.reason = reason[:REASON_CHARACTERS].encode(errors="replace").decode()
+        claim.reason = reason and reason[:REASON_CHARACTERS].encode(errors="replace").decode()
         claim.expires_at = time.monotonic() + self._timeout
         if self._all.get(claim.place) is not claim:
             error = JangadaError("the record was delivered again meanwhile", "FAILED_PRECONDITION")
@@ -97,13 +99,21 @@ class Claims:
 
     # ---- the stream ----
 
-    def take_due(self) -> list[Wire]:
-        due = list(itertools.islice(self._due, SETTLEMENTS_PER_REQUEST))
-        for claim in due:
+    def take_due(self) -> queue_pb2.ReceiveRequest:
+        """It assigns each field, since Protobuf takes far longer for keyword arguments and copies."""
+        request = queue_pb2.ReceiveRequest()
+        add = request.settlements.add
+        for claim in list(itertools.islice(self._due, SETTLEMENTS_PER_REQUEST)):
             del self._due[claim]
             claim.is_sent = claim.settlement is not None
-        return [Wire(topic=one.place[0], partition=one.place[1], offset=one.place[2], outcome=one.outcome,
-                     delay_ms=one.delay_ms, delivery_id=one.delivery_id, reason=one.reason) for one in due]
+            wire = add()
+            wire.topic, wire.partition, wire.offset = claim.place
+            wire.outcome, wire.delivery_id = claim.outcome, claim.delivery_id
+            if claim.delay_ms is not None:
+                wire.delay_ms = claim.delay_ms
+            if claim.reason:
+                wire.reason = claim.reason
+        return request
 
     def hear(self, response: queue_pb2.ReceiveResponse) -> None:
         for settled in response.settled:
@@ -111,7 +121,7 @@ class Claims:
             if (claim := self._all.get((named.topic, named.partition, named.offset))) is None:
                 continue
             error = from_detail(settled.error) if settled.HasField("error") else None
-            if named.outcome == Wire.OUTCOME_UNSPECIFIED:
+            if not named.outcome:  # the node has taken the record back
                 self._lose(claim.successor or claim, settled.error.message)
             elif claim.is_sent:
                 self._answer(claim, error)

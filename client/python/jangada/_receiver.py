@@ -287,9 +287,10 @@ class Receiver:
                 if time.monotonic() >= tick_at:
                     tick_at = time.monotonic() + TICK_SECONDS
                     self._tick(stream)
-                settlements = self._claims.take_due()
-            if (token := renewal.take()) or subscribe is not None or settlements:
-                yield Request(subscribe=subscribe, settlements=settlements, token=token)
+                request = self._claims.take_due()
+            if (token := renewal.take()) or subscribe is not None or request.settlements:
+                request.MergeFrom(Request(subscribe=subscribe, token=token))
+                yield request
                 subscribe = None
             elif is_leaving:
                 stream.is_half_closed = True

@@ -54,6 +54,16 @@ class _Coordinator:
                 self._identity = answer.producer
             return Identity(self._identity.producer_id, self._identity.producer_epoch)
 
+    def prepared(self) -> Identity | None:
+        """What `prepare` would return, if it had neither to wait nor to ask. It does not block."""
+        if not self._lock.acquire(blocking=False):
+            return None
+        try:
+            identity = None if self._owed else self._identity
+        finally:
+            self._lock.release()
+        return None if identity is None else Identity(identity.producer_id, identity.producer_epoch)
+
     def stage(self, identity: Identity, progress: Progress) -> None:
         request = transaction_pb2.CommitTransactionOffsetsRequest(
             transactional_id=self._id, group=progress.group, member_id=progress.lease.member_id,
@@ -140,7 +150,7 @@ class Transactions:
         sender.refuse(_none_is_open())
 
     async def prepare(self, waiter: Waiter) -> Identity:
-        return await waiter.call(self._coordinator.prepare)
+        return self._coordinator.prepared() or await waiter.call(self._coordinator.prepare)
 
     async def begin(self, waiter: Waiter, consumer: Subscription | None) -> None:
         if consumer and consumer.options.auto_commit:
