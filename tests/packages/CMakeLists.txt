@@ -8,7 +8,7 @@ if(NOT JANGADA_SANITIZED)
 
   # The installed Python package.
   jangada_python_test(python_package_test LABELS packages downloads)
-  foreach(cases client consumer deployment ending error failure model producer security service token token_source transaction worker)
+  foreach(cases client consumer deployment ending error failure loop model producer security service token token_source transaction worker)
     jangada_python_test(python_${cases}_test FILE python_${cases}_cases.py LABELS packages downloads)
   endforeach()
 endif()

@@ -14,8 +14,8 @@ import sys
 import tempfile
 import urllib.request
 
-from tests.packages.python_support import SMALL, WAIT, ClusterCase
-from tests.packages.support import Cluster, run, wait_until
+from tests.packages.python_support import WAIT, LoneNodeCase
+from tests.packages.support import run, wait_until
 
 HEAD = f"""
 import os, jangada
@@ -139,12 +139,7 @@ with jangada.Worker(client, TOPIC + "-queue", TOPIC) as worker:
 """
 
 
-class DeploymentTest(ClusterCase):
-    @classmethod
-    def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(Cluster(nodes=1, settings=[
-            *SMALL, "groups.initial_rebalance_delay_ms=0", "transactions.partitions=1"]))
-
+class DeploymentTest(LoneNodeCase):
     def setUp(self) -> None:
         super().setUp()
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

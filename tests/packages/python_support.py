@@ -56,6 +56,15 @@ class ClusterCase(unittest.TestCase):
         return f"127.0.0.1:{port}"
 
 
+class LoneNodeCase(ClusterCase):
+    """One node, whose groups begin at once."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, settings=[
+            *SMALL, "groups.initial_rebalance_delay_ms=0", "transactions.partitions=1"]))
+
+
 class _PassesOn(grpc.GenericRpcHandler):
     def __init__(self, channel: grpc.Channel, loses: Callable[[str], bool], refuses: Callable[[str], bool]) -> None:
         self.channel = channel

@@ -149,6 +149,7 @@ class Consumer[Key = bytes, Value = bytes](BaseConsumer[Key, Value]):
         """Record by record, until the consumer is closed."""
         while not self.closed:
             yield from self.poll(max_records=1)
+            yield from self._subscription.shortcut(BLOCKING)
 
     def lag(self) -> dict[TopicPartition, int]:
         """How many records of its partitions no poll has returned yet. Partitions that are down are left out."""

@@ -9,9 +9,10 @@ import asyncio
 import contextvars
 import threading
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from . import _fork
 from ._errors import LOG, JangadaError, closed
 from ._fetcher import Fetcher
 from ._group_reading import committed_offsets, fix_ends
@@ -22,7 +23,7 @@ from ._nodes import PAUSE_SECONDS, Nodes
 from ._records import Record, TopicPartition
 from ._starts import Starts
 from ._topic_watch import TopicWatch
-from ._waiting import Deadline, Job, Signal, Waiter
+from ._waiting import TURN_SECONDS, Deadline, Job, Signal, Waiter
 
 AUTO_COMMIT_SECONDS = 1.0
 LEAVE_SECONDS = 5.0
@@ -48,6 +49,7 @@ class Subscription:
         self.has_polled = False
         self.closing = Job()
         self._nodes = nodes
+        self._process = _fork.current()
         self._polling = threading.Lock()
         self._poller: object = None
         self._has_told_of_close = False
@@ -63,6 +65,8 @@ class Subscription:
         self._following: Job | None = None
         self._auto_commit: Commit | None = None
         self._auto_commit_at = 0.0
+        self._shortcut: object = None  # the one that may go on
+        self._shortcut_until = 0.0
 
     def _tell(self) -> None:
         self._news.set()
@@ -92,8 +96,35 @@ class Subscription:
                 member.polled_at = time.monotonic()
             self._polling.release()
 
+    def shortcut(self, waiter: Waiter) -> Iterator[Record[Any, Any]]:
+        """The records that further polls for one record would return, for as long as they had nothing else to do.
+
+        A poll has more to do only at the end of a piece, after some time, or after news, which the group sends, and
+        each seek, pause, rewind and close. Each step leaves the positions as such a poll would.
+        """
+        lock, caller, clock, process = self._lock, waiter.caller, time.monotonic, self._process
+        with lock:
+            until, news, holding, ahead = self._shortcut_until, self._news, self._holding, self._fetcher.ahead
+            if clock() >= until or not holding or not ahead or not (piece := ahead.peek_within_piece()):
+                return
+            self._shortcut = shortcut = object()
+        where, in_hand, returned, positions = piece.where, holding.in_hand, holding.returned, holding.positions
+        for record in piece.records:
+            if _fork.current() is not process:
+                return
+            with lock:
+                if self._shortcut is not shortcut or news.is_set or (now := clock()) >= until:
+                    return
+                self._poller, holding.member.polled_at = caller(), now
+                # `in_hand` comes first, since a signal handler may close between these lines.
+                in_hand[where] = returned[where] = offset = record.offset
+                positions[where] = offset + 1
+                ahead.taken += 1
+            yield record
+
     async def _poll(self, waiter: Waiter, deadline: Deadline, max_records: int) -> list[Record[Any, Any]]:
         with self._lock:
+            self._shortcut, self._shortcut_until = None, 0.0
             if self._holding and not self.is_closed:
                 self._holding.in_hand.clear()
         while True:
@@ -107,7 +138,8 @@ class Subscription:
                 with self._lock:
                     self._commit_in_background()
                     if (holding := self._holding) and not self.is_closed and holding.member.is_sure_of(holding.lease):
-                        records = self._fetcher.take(holding, max_records)
+                        if (records := self._fetcher.take(holding, max_records)) and max_records == 1:
+                            self._shortcut_until = min(time.monotonic() + TURN_SECONDS, holding.member.overdue_at())
                         wake_in = min(wake_in, self._fetcher.start_at - time.monotonic())
             if records or deadline.has_passed():
                 return records

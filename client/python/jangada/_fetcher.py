@@ -35,7 +35,7 @@ class Fetcher:
         self._nodes = nodes
         self._options = options
         self._on_news = on_news
-        self._ahead: ReadAhead | None = None
+        self.ahead: ReadAhead | None = None
         self._carried: list[Piece] = []  # from the last one to the next
         self._read: set[TopicPartition] = set()
         self._rests: dict[TopicPartition, _Rest] = {}
@@ -51,11 +51,11 @@ class Fetcher:
             error, self._error, self._has_raised = self._error, None, True
             raise error
         self._has_raised = False
-        if self._ahead is None or time.monotonic() >= self.start_at:
+        if self.ahead is None or time.monotonic() >= self.start_at:
             self._start(holding)
-        assert self._ahead
+        assert self.ahead
         records: list[Record[Any, Any]] = []
-        for item in (items := self._ahead.take(max_records)):
+        for item in (items := self.ahead.take(max_records)):
             if isinstance(item, Setback):
                 self._on_setback(holding, item)
                 continue
@@ -119,16 +119,16 @@ class Fetcher:
             LOG.warning("the consumer of group %s goes on trying: %s", self._options.subscribe.group, error)
 
     def _start(self, holding: Holding) -> None:
-        if self._ahead and self._ahead.sources > SPARE_STREAMS + 2 * len(holding.lease.partitions) // MAX_PARTITIONS:
+        if self.ahead and self.ahead.sources > SPARE_STREAMS + 2 * len(holding.lease.partitions) // MAX_PARTITIONS:
             self.stop(keep=holding.lease.partitions)
         positions = dict(holding.positions)
-        if self._ahead is None:
+        if self.ahead is None:
             holding.forget_former_topics()
             if held := holding.lease.partitions:
                 self._trails = {where: self._trails[where] for where in held if where in self._trails}
             carried, self._carried = self._carried, []
             positions.update((piece.where, piece.next_offset) for piece in carried)
-            self._ahead = ReadAhead(self._nodes, self._on_news, carried)
+            self.ahead = ReadAhead(self._nodes, self._on_news, carried)
         now, self.start_at = time.monotonic(), math.inf
         kinds: dict[tuple[bool, float], list[TopicPartition]] = {}
         for where in holding.lease.partitions:
@@ -144,16 +144,16 @@ class Fetcher:
         for (_, patience), some in kinds.items():
             for first in range(0, len(some), MAX_PARTITIONS):
                 share = {where: positions.get(where) for where in some[first:first + MAX_PARTITIONS]}
-                self._ahead.add(GroupReading(self._nodes, self._options, holding, self._trails, share, patience).items)
+                self.ahead.add(GroupReading(self._nodes, self._options, holding, self._trails, share, patience).items)
 
     def stop(self, keep: Iterable[TopicPartition] = ()) -> None:
         """What was read ahead of other partitions is dropped; the next poll begins at their positions."""
-        if self._ahead:
-            self._ahead.cancel()
-            self._carried = self._ahead.untaken()
+        if self.ahead:
+            self.ahead.cancel()
+            self._carried = self.ahead.untaken()
         kept = set(keep)
         self._carried = [piece for piece in self._carried if piece.where in kept]
         self._rests = {where: rest for where, rest in self._rests.items() if where in kept}
-        self._ahead, self._error, self.start_at = None, None, 0.0
+        self.ahead, self._error, self.start_at = None, None, 0.0
         self._read.clear()
         self._on_news()

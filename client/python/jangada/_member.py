@@ -116,8 +116,11 @@ class Member:
         is_denied = self.error is not None and self.error.code == "PERMISSION_DENIED"
         return is_denied and time.monotonic() - self._heard_at >= DENIED_SECONDS
 
+    def overdue_at(self) -> float:
+        return self._heard_at + self._subscribe.session_timeout_ms / 1000
+
     def _is_overdue(self) -> bool:
-        return time.monotonic() - self._heard_at > self._subscribe.session_timeout_ms / 1000
+        return time.monotonic() > self.overdue_at()
 
     def commit(self, lease: Lease, offsets: Sequence[group_pb2.GroupOffset]) -> Commit:
         """One try."""

@@ -4,6 +4,7 @@ import collections
 import threading
 from collections.abc import Callable, Generator, Sequence
 
+from ._decoding import CHUNK_RECORDS
 from ._errors import JangadaError
 from ._nodes import Nodes, StreamHandle
 from ._reading import Piece, Setback
@@ -22,10 +23,10 @@ class ReadAhead:
         """`first` was read before, and the sources go on behind it."""
         self._nodes = nodes
         self._on_news = on_news
+        self.taken = 0  # of the first piece's records; it belongs to the one thread that takes
         self._room = threading.Condition()  # guards all below
         self._handles: set[StreamHandle] = set()  # of the sources that run
         self._pieces: collections.deque[Piece | Setback] = collections.deque(first)
-        self._taken = 0  # of the first piece's records
         self._size = sum(piece.size + PIECE_OVERHEAD_BYTES for piece in first)
         self._error: JangadaError | None = None
 
@@ -48,8 +49,8 @@ class ReadAhead:
         """Final once this is cancelled."""
         with self._room:
             pieces = [one for one in self._pieces if isinstance(one, Piece)]
-            if self._taken:
-                pieces[0] = pieces[0]._replace(records=pieces[0].records[self._taken:])
+            if self.taken:
+                pieces[0] = pieces[0]._replace(records=pieces[0].records[self.taken:])
             return pieces
 
     def has_ended(self) -> bool:
@@ -65,18 +66,26 @@ class ReadAhead:
             while self._pieces and most > 0:
                 if isinstance(piece := self._pieces[0], Setback):
                     return [*taken, self._pieces.popleft()]
-                records = piece.records[self._taken:self._taken + most]
+                records = piece.records[self.taken:self.taken + most]
                 most -= len(records)
-                self._taken += len(records)
-                if self._taken < len(piece.records):
+                self.taken += len(records)
+                if self.taken < len(piece.records):
                     taken.append(Piece(piece.where, records, records[-1].offset + 1))
                     continue
                 taken.append(Piece(piece.where, records, piece.next_offset, goes_back=piece.goes_back))
                 self._pieces.popleft()
-                self._taken = 0
+                self.taken = 0
                 self._size -= piece.size + PIECE_OVERHEAD_BYTES
                 self._room.notify_all()
         return taken
+
+    def peek_within_piece(self) -> Piece | None:
+        """Some of the next records, but neither the first nor the last of a piece. To take one, add 1 to `taken`."""
+        with self._room:
+            if not self.taken or not isinstance(piece := self._pieces[0], Piece):
+                return None
+        stop = min(self.taken - self.taken % CHUNK_RECORDS + CHUNK_RECORDS, len(piece.records) - 1)
+        return piece._replace(records=piece.records[self.taken:stop])
 
     def _run(self, source: Source, handle: StreamHandle) -> None:
         error = None

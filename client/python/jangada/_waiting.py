@@ -14,6 +14,8 @@ from typing import Any, Protocol
 
 from ._errors import LOG
 
+TURN_SECONDS = 0.002  # for so long a loop over records that are there already keeps asyncio's other tasks waiting
+
 
 class Signal:
     """Something that happens once. Safe to share between threads."""
@@ -103,8 +105,7 @@ class _Blocking:
         else:
             job.finish(None)
 
-    def caller(self) -> object:
-        return threading.current_thread()
+    caller = staticmethod(threading.current_thread)
 
     def has_succeeded(self, caller: object) -> bool:
         return False  # a thread does not tell how it ended

@@ -6,6 +6,7 @@
 
 import asyncio
 import contextlib
+import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterable, Mapping, Sequence
 from typing import Any, Self
 
@@ -18,7 +19,7 @@ from ._offsets import Isolation, Place
 from ._read_ahead import ReadAhead
 from ._reading import OutOfRange, Piece, ReadOptions, Start, read_topic
 from ._records import Data, Headers, Message, Position, Record, TopicPartition
-from ._waiting import ASYNCIO, Signal
+from ._waiting import ASYNCIO, TURN_SECONDS, Signal
 from ._worker import BaseWorker, Job
 
 __all__ = ["Client", "Consumer", "Delivery", "Producer", "Worker"]
@@ -142,6 +143,8 @@ class Consumer[Key = bytes, Value = bytes](BaseConsumer[Key, Value]):
         while not self.closed:
             for record in await self.poll(max_records=1):
                 yield record
+            for record in self._subscription.shortcut(ASYNCIO):
+                yield record
 
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
         await self._own().commit(ASYNCIO, offsets)
@@ -159,13 +162,21 @@ class Consumer[Key = bytes, Value = bytes](BaseConsumer[Key, Value]):
 class Worker[Key = bytes, Value = bytes](BaseWorker[Key, Value]):
     """A worker of a queue; tasks may share it. A poll that is cancelled has taken no record."""
 
+    _turn_ends_at = 0.0
+
     def poll(self, timeout: float | None = None) -> Coroutine[Any, Any, Job[Key, Value] | None]:
         """The job belongs to the task that calls this, also if `wait_for` awaits it in another."""
         return self._after_other_tasks(ASYNCIO.caller(), timeout)
 
     async def _after_other_tasks(self, poller: object, timeout: float | None) -> Job[Key, Value] | None:
-        await asyncio.sleep(0)  # they run even while records never run out
+        await self._let_other_tasks_run()
         return await self._poll_unless_told(ASYNCIO, poller, timeout)
+
+    async def _let_other_tasks_run(self) -> None:
+        """They run even while records never run out. A turn of the event loop costs more than a job."""
+        if time.monotonic() >= self._turn_ends_at:
+            await asyncio.sleep(0)
+            self._turn_ends_at = time.monotonic() + TURN_SECONDS
 
     def __aiter__(self) -> Self:
         return self
@@ -174,7 +185,7 @@ class Worker[Key = bytes, Value = bytes](BaseWorker[Key, Value]):
         return self._next(ASYNCIO.caller())
 
     async def _next(self, poller: object) -> Job[Key, Value]:
-        await asyncio.sleep(0)
+        await self._let_other_tasks_run()
         if (job := await self._poll(ASYNCIO, poller, None)) is None:
             raise StopAsyncIteration
         return job
