@@ -230,6 +230,22 @@ class FloodsTest(unittest.TestCase):
         self.assertTrue(30 * MIB < held < 34 * MIB, held)
         self.assertEqual(self.call(list_acls, b"", named=True), grpc.StatusCode.OK)
 
+    def test_status_names_the_refusal_of_an_address_with_too_many_calls(self) -> None:
+        self.start()
+
+        def status() -> str:
+            done = self.cluster.run_as(self.cluster.admin, "status", "--timeout", str(PATIENCE))
+            return done.stdout + done.stderr
+
+        with self.channel(named=True) as channel:
+            consume = channel.unary_stream(LOG + "Consume")
+            calls = [consume(field(1, field(1, b"events"))) for _ in range(4196)]  # an address may have 4,096
+            wait_until(lambda: "refused gRPC calls" in self.node.log.read_text(), PATIENCE, "the first refusal")
+            self.assertIn("serves too many calls of this address", status())
+            for call in calls:
+                call.cancel()
+        wait_until(lambda: "refused gRPC calls" in status(), PATIENCE, "status to name the refusals", 0.5)
+
     def test_kafka_answers_that_one_address_does_not_read_take_none_from_another(self) -> None:
         self.start()
         self.fill_backlog()
