@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -26,6 +27,16 @@ namespace {
 
 /// Where no descriptor is left, so long between two looks whether there is one again.
 constexpr int kNoDescriptorsMs = 100;
+/// gRPC is behind while it has not read the bytes of so many begun handshakes.
+constexpr int kUnreadHandshakes = 4;
+/// A handshake counts among those for this share of its time. A client can make gRPC stop reading
+/// its connection, and must not keep others out by that.
+constexpr int64_t kUnreadPatienceDivisor = 4;
+
+bool HasUnreadBytes(int fd) {
+  int bytes = 0;
+  return ioctl(fd, FIONREAD, &bytes) == 0 && bytes > 0;
+}
 
 }  // namespace
 
@@ -245,11 +256,25 @@ void ConnectionAcceptor::BeginHandshakes(std::vector<Handover>& handed_over) {
       }
     }
     if (next == pending_.end()) return;
+    if (IsGrpcBehind(now_us)) {
+      next_handshake_us_ = now_us + interval_us;
+      return;
+    }
     next->since_us = now_us;  // the wait for its turn was not the client's time
     pending_.splice(pending_.end(), pending_, next);
     handshakes_->Begin(next->far_end, std::chrono::microseconds(options_.patience_us));
     handed_over.push_back(HandOver(next));
   }
+}
+
+/// gRPC's own threads sign a handshake whose client had to repeat its hello with another key, and
+/// in later versions all. If more were begun than they finish, all would run out of time.
+bool ConnectionAcceptor::IsGrpcBehind(int64_t now_us) const {
+  const int64_t oldest_us = now_us - (options_.patience_us / kUnreadPatienceDivisor);
+  const auto waits_for_grpc = [oldest_us](const PendingConnection& one) {
+    return one.state == State::kHandedOver && one.since_us > oldest_us && HasUnreadBytes(one.fd);
+  };
+  return std::ranges::count_if(pending_, waits_for_grpc) >= kUnreadHandshakes;
 }
 
 ConnectionAcceptor::Handover ConnectionAcceptor::HandOver(PendingConnections::iterator pending) {

@@ -46,7 +46,7 @@ class ConnectionAcceptor {
     int64_t patience_us = 10'000'000;
     /// A TLS handshake takes milliseconds, on one thread, whose line would be filled by one address
     /// or by clients that have given up. So after a burst one begins for each connection that is
-    /// admitted, and one each interval.
+    /// admitted, and one each interval, but none while gRPC is behind with those that were begun.
     int64_t handshake_burst = 16;
     int64_t handshake_interval_us = 10'000;
     /// Where connections count beyond their handshake; null: nowhere. Outlives the acceptor.
@@ -120,6 +120,7 @@ class ConnectionAcceptor {
   void ReadHello(PendingConnections::iterator pending);
   Handover HandOver(PendingConnections::iterator pending);
   void BeginHandshakes(std::vector<Handover>& handed_over);
+  bool IsGrpcBehind(int64_t now_us) const;
   void Answer(PendingConnections::iterator pending, Spoken spoken);
   void Drain(PendingConnections::iterator pending);
   void Cut(PendingConnections::iterator pending, const char* why);

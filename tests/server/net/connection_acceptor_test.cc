@@ -134,6 +134,38 @@ TEST_F(ConnectionAcceptorTest, AnAdmissionLetsTheNextHandshakeBegin) {
   }
 }
 
+class BehindGrpcTest : public ConnectionAcceptorTest {
+ protected:
+  /// Four handshakes are begun, whose clients have sent more. Then a fifth client says hello.
+  void FallBehind(int64_t patience_us) {
+    Open({.patience_us = patience_us}, /*with_tls=*/true);
+    for (size_t count = 1; count <= 4; ++count) {
+      clients_.emplace_back(door_->port()).Say(kTlsRecord + "more");
+      ASSERT_TRUE(WaitForHandedOver(count));
+    }
+    clients_.emplace_back(door_->port()).Say(kTlsRecord);
+  }
+
+  std::list<Connection> clients_;
+};
+
+TEST_F(BehindGrpcTest, NoHandshakeBeginsUntilItHasReadThoseThatWereBegun) {
+  FallBehind(3'600'000'000);
+  // Plaintext passes at once. After the second, the fifth hello has certainly been looked at.
+  for (int i = 0; i < 2; ++i) Speaker();
+  EXPECT_EQ(handed_over(), 6u);
+  std::unique_lock lock(mutex_);
+  char bytes[4];
+  ASSERT_EQ(recv(handed_over_.front(), bytes, sizeof bytes, 0), 4);
+  lock.unlock();
+  EXPECT_TRUE(WaitForHandedOver(7));
+}
+
+TEST_F(BehindGrpcTest, ConnectionsThatItNeverReadsKeepNobodyOut) {
+  FallBehind(2'000'000);
+  EXPECT_TRUE(WaitForHandedOver(5));
+}
+
 // ---- first bytes ----
 
 TEST_F(ConnectionAcceptorTest, HandsOverWhoSpeaksHttp2WithAllThatHeSaid) {
