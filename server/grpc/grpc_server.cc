@@ -230,6 +230,7 @@ GrpcStats GrpcServer::stats() const {
           .consume_bytes = shared.consume_bytes.used(),
           .forwarded = shared.forwarding.forwarded(),
           .groups = std::move(watched.lags),
+          .unnamed_groups = watched.unnamed,
           .knows_groups = !watched.is_withdrawn,
           .anonymous_calls = shared.gate.anonymous_calls()};
 }

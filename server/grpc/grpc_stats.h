@@ -2,6 +2,7 @@
 // never go back.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -41,6 +42,20 @@ struct GroupLagStats {
   int64_t beyond_end_records = 0;  // by which its offsets lie beyond their partitions' ends
 };
 
+struct GroupLagSum {
+  size_t groups = 0;
+  int64_t records = 0;
+  int64_t ms = 0;  // the greatest
+  int64_t missed_records = 0;
+
+  void Add(const GroupLagStats& group) {
+    ++groups;
+    records += group.records;
+    ms = std::max(ms, group.ms);
+    missed_records += group.missed_records;
+  }
+};
+
 struct GrpcStats {
   std::vector<MethodStats> methods;  // every method, called or not
   size_t produce_bytes = 0;          // of requests that were received and not answered
@@ -49,6 +64,7 @@ struct GrpcStats {
   size_t consume_bytes = 0;           // fetched for Consume calls and not written to their clients
   uint64_t forwarded = 0;             // calls passed on to the leader's node
   std::vector<GroupLagStats> groups;  // by name, as they were seconds ago
+  GroupLagSum unnamed_groups = {};    // those that are too many for that list
   bool knows_groups = true;           // else their measurement is overdue, and they are left out
   uint64_t anonymous_calls = 0;       // let in without a token or a certificate
 };

@@ -1,7 +1,5 @@
 #include "server/monitoring/group_families.h"
 
-#include <algorithm>
-
 namespace jangada::server {
 
 void AddGroupLagFamilies(const GrpcStats& stats, bool names_groups, std::vector<Family>& out) {
@@ -17,21 +15,17 @@ void AddGroupLagFamilies(const GrpcStats& stats, bool names_groups, std::vector<
         family.Add({{"group", group.group}}, static_cast<double>(group.*field) / divisor);
     }
   };
-  GroupLagStats all;
-  for (const GroupLagStats& group : stats.groups) {
-    all.missed_records += group.missed_records;
-    all.records += group.records;
-    all.ms = std::max(all.ms, group.ms);
-  }
-  add_sum("jangada_groups",
-          "Consumer groups with committed offsets that this node coordinates and measures: at most "
-          "1,000.",
-          static_cast<double>(stats.groups.size()));
+  GroupLagSum all = stats.unnamed_groups;
+  for (const GroupLagStats& group : stats.groups) all.Add(group);
   add_sum(
-      "jangada_groups_lag_records",
-      "Records that the groups coordinated here have not read, all together; partitions without "
-      "a leader do not count.",
-      static_cast<double>(all.records));
+      "jangada_groups",
+      "Consumer groups with committed offsets that this node coordinates and measures: all with "
+      "members, and others up to 1,000 in all.",
+      static_cast<double>(all.groups));
+  add_sum("jangada_groups_lag_records",
+          "Records that the measured groups have not read, all together; partitions without "
+          "a leader do not count.",
+          static_cast<double>(all.records));
   add_sum("jangada_groups_lag_seconds",
           "Age of the oldest record that one of those groups has not read.",
           static_cast<double>(all.ms) / 1000);
@@ -41,11 +35,10 @@ void AddGroupLagFamilies(const GrpcStats& stats, bool names_groups, std::vector<
            &GroupLagStats::records, 1);
   add_each("jangada_group_lag_seconds", "Age of the oldest record that the group has not read.",
            &GroupLagStats::ms, 1000);
-  add_sum(
-      "jangada_groups_missed_records",
-      "Records that were deleted before the groups coordinated here read them; they count until "
-      "the group commits beyond them.",
-      static_cast<double>(all.missed_records));
+  add_sum("jangada_groups_missed_records",
+          "Records that were deleted before the measured groups read them; they count until "
+          "the group commits beyond them.",
+          static_cast<double>(all.missed_records));
   add_each("jangada_group_missed_records",
            "Records deleted before the group read them, until it commits beyond them.",
            &GroupLagStats::missed_records, 1);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <deque>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <set>
@@ -52,13 +53,20 @@ constexpr troubles::Trouble kGroupsUnmeasured{
     .kind = "groups_unmeasured",
     .severity = troubles::Severity::kNotice,
     .what = "had too many consumer groups to measure the lag of all",
-    .impact = "only 1,000 have metrics: first those with members, then those that were used last",
+    .impact =
+        "only 1,000 have metrics of their own: first those with members, then those that were used "
+        "last",
     .next =
         "find unused groups with jangada group list and delete them, or lower "
         "groups.offsets_retention_minutes"};
 
-/// Sorted by name.
-std::vector<std::string> GroupsToWatch(std::vector<ListedGroup> groups) {
+struct ChosenGroups {
+  std::vector<std::string> named;  // by name, descending
+  /// They have members. A crowd of dead groups would keep an idle node busy, so those are left out.
+  std::vector<std::string> unnamed;
+};
+
+ChosenGroups ChooseGroups(std::vector<ListedGroup> groups) {
   // Groups with members go by name, since their commits would change the choice in every round.
   const auto order = [](const ListedGroup& group) {
     const bool is_empty = group.state == GroupState::kEmpty;
@@ -68,12 +76,17 @@ std::vector<std::string> GroupsToWatch(std::vector<ListedGroup> groups) {
   if (groups.size() > kMaxWatchedGroups) {
     troubles::Note(kGroupsUnmeasured, "it coordinates " + std::to_string(groups.size()));
     std::ranges::nth_element(groups, groups.begin() + kMaxWatchedGroups, {}, order);
-    groups.resize(kMaxWatchedGroups);
   }
-  std::vector<std::string> ids;
-  for (ListedGroup& group : groups) ids.push_back(std::move(group.id));
-  std::ranges::sort(ids);
-  return ids;
+  ChosenGroups chosen;
+  for (ListedGroup& group : groups) {
+    if (chosen.named.size() < kMaxWatchedGroups) {
+      chosen.named.push_back(std::move(group.id));
+    } else if (group.state != GroupState::kEmpty) {
+      chosen.unnamed.push_back(std::move(group.id));
+    }
+  }
+  std::ranges::sort(chosen.named, std::greater());
+  return chosen;
 }
 
 /// The partitions of __consumer_offsets that this node leads.
@@ -265,8 +278,10 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
     shared_.broker.groups().List(OnWorkers<GroupList>([self = shared_from_this()](GroupList list) {
       self->found_.more_groups =
           list.error != GroupError::kNone || list.groups.size() > kMaxWatchedGroups;
-      self->left_ = GroupsToWatch(std::move(list.groups));
-      std::reverse(self->left_.begin(), self->left_.end());
+      ChosenGroups chosen = ChooseGroups(std::move(list.groups));
+      self->left_ = std::move(chosen.named);
+      self->unnamed_ = std::move(chosen.unnamed);
+      self->only_sums_ = false;
       self->ReadMore();
     }));
   }
@@ -296,6 +311,11 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
 
   /// The offsets come before the ends of their partitions, or they might seem to lie beyond them.
   void ReadMore() {
+    // The named groups are measured first, so that the others cannot use up their time.
+    if (left_.empty() && read_.empty()) {
+      left_.swap(unnamed_);
+      only_sums_ = true;
+    }
     size_t offsets = 0;
     for (const GroupUnderWatch& group : read_) offsets += group.is_assigned.size();
     if (left_.empty() || offsets >= limits_.offsets_at_once || cancellation_->cancelled() ||
@@ -384,6 +404,10 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
       if (partition.has_error()) failed_.insert({partition.topic(), partition.partition()});
     }
     const diagnosis::GroupLook look = LookOf(group);
+    if (only_sums_) {
+      if (!look.partitions.empty()) found_.unnamed.Add(SumOf(group.id, group.lags));
+      return;
+    }
     if (!look.partitions.empty()) found_.lags.push_back(SumOf(group.id, group.lags));
     if (group.is_described) {
       auto stall = trends_.Add(look, QuotaNowUs() / 1000);
@@ -399,7 +423,7 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
     const int64_t took_us = -MicrosUntil(began_);
     if ((!left_.empty() || took_us > limits_.overdue_us) && !cancellation_->cancelled()) {
       log::Warn("measuring the lag of consumer groups took too long took_ms={} groups_left_out={}",
-                took_us / 1000, left_.size());
+                took_us / 1000, left_.size() + unnamed_.size());
     }
     failed_.clear();
     shared_.record_times.ForgetUnusedSince(began_ - std::chrono::microseconds(kForgetTimestampsUs));
@@ -426,6 +450,8 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
   // The round's that is under way.
   TimePoint began_;
   std::vector<std::string> left_;     // the next is the last
+  std::vector<std::string> unnamed_;  // they become left_ once the named ones are judged
+  bool only_sums_ = false;            // from then on
   std::deque<GroupUnderWatch> read_;  // and not yet judged; answers hold pointers to them
   std::set<TopicPartition> failed_;   // for earlier groups; later ones do not wait for them again
   WatchedGroups found_;

@@ -16,11 +16,13 @@ namespace jangada::server::grpc_api {
 
 struct ServiceContext;
 
-/// Groups that are looked at in one round, those with members first; of the rest nothing is told.
+/// So many groups are reported by name, those with members first. Further groups with members count
+/// only in a sum, and of the rest nothing is told.
 inline constexpr size_t kMaxWatchedGroups = 1'000;
 
 struct WatchedGroups {
   std::vector<GroupLagStats> lags;  // by name
+  GroupLagSum unnamed = {};
   std::vector<v1::NodeReport::GroupStall> stalls;
   std::vector<int32_t> measured_partitions = {};  // of __consumer_offsets
   bool more_groups = false;                       // some groups of those partitions are left out

@@ -76,6 +76,16 @@ TEST(FamiliesTest, AScraperCanReadThem) {
   EXPECT_EQ(scrape.Value("jangada_kafka_request_errors_total{request=\"Fetch\"}"), 2);
 }
 
+TEST(FamiliesTest, SumsOverGroupsIncludeThoseWithoutASeries) {
+  NodeStats stats = Sample(3);
+  stats.grpc.unnamed_groups = {.groups = 10, .records = 100, .ms = 9'000, .missed_records = 30};
+  const ParsedScrape scrape = ParseStrictly(Expose(FamiliesOf(stats)));
+  EXPECT_EQ(scrape.Value("jangada_groups"), 12);
+  EXPECT_EQ(scrape.Value("jangada_groups_lag_records"), 112);
+  EXPECT_EQ(scrape.Value("jangada_groups_lag_seconds"), 9);
+  EXPECT_EQ(scrape.Value("jangada_groups_missed_records"), 33);
+}
+
 TEST(FamiliesTest, SumsOverGroupsAreAbsentWhileTheGroupsAreNotKnown) {
   NodeStats stats = Sample(3);
   stats.grpc.groups.clear();

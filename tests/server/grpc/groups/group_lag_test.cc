@@ -251,6 +251,17 @@ TEST_F(GroupLagLimitsTest, DeadGroupsDoNotDisplaceThoseThatStillCommit) {
   EXPECT_GT(troubles::Counts()["groups_unmeasured"], noted) << "status says so";
 }
 
+TEST_F(GroupLagLimitsTest, AllGroupsWithMembersCountInTheSumsAndNoFurtherDeadOnes) {
+  AddGroups(1'300);
+  for (int i = 100; i < 1'300; ++i) groups_.list.answer.groups[i].state = GroupState::kStable;
+  Produce(Node(2), One("t", 0, "v"));
+  Watch({.round_us = 600'000'000});
+  EXPECT_TRUE(AwaitWatched([](const grpc_api::WatchedGroups& groups) {
+    return groups.lags.size() == 1'000 && groups.unnamed.groups == 200 &&
+           groups.unnamed.records == 200;
+  }));
+}
+
 TEST_F(GroupLagLimitsTest, ATopicThatTheGroupHasLeftIsNoPartOfItsLag) {
   AddGroups(1);
   CommitAt({"t", 1}, 0);
