@@ -196,6 +196,7 @@ void Partition::UpdateConfig(const TopicConfig& config) {
 void Partition::UpdateTopic(const std::string& name, bool in_trash) {
   core_.UpdateTopic(name, in_trash);
   if (in_trash) fetcher_.WakeAll();
+  producer_expiry_.ChargeBudget();
   queues_.Follow();
 }
 

@@ -16,8 +16,7 @@ constexpr troubles::Trouble kProducersRefused{
         "idle for 15 minutes",
     .next =
         "let applications keep their producers instead of making one for each request, purge such "
-        "a "
-        "topic from the trash, or give the nodes more memory"};
+        "a topic from the trash, or give the nodes more memory"};
 
 }  // namespace
 

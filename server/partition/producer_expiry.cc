@@ -15,6 +15,12 @@ constexpr size_t kExpireAtOnce = 1000;  // producers in one entry
 
 ProducerExpiry::~ProducerExpiry() { core_.executor().Cancel(timer_); }
 
+void ProducerExpiry::ChargeBudget() {
+  // In the trash no producer writes, so none needs room for more batches.
+  const Producers& producers = state_.producers();
+  charge_.Set(core_.in_trash() ? producers.present_bytes() : producers.bytes());
+}
+
 void ProducerExpiry::OnLeadershipLost() {
   core_.executor().Cancel(std::exchange(timer_, 0));
   idle_producers_.Clear();
@@ -37,6 +43,8 @@ void ProducerExpiry::CheckProducers() {
   if (const int pressure = budget_ ? budget_->PressureOfGroup(replica_) : 0; pressure > 0) {
     // Half of the reserve stays free for new producers.
     rules.push_back({ProducerBudget::IdleUsAt(pressure), ProducerBudget::kReservedProducers / 2});
+    // The trash yields first, and needs no reserve.
+    if (core_.in_trash()) rules.push_back({ProducerBudget::kLeastIdleUs, 0});
   }
   ExpireProducersCommand command{
       idle_producers_.Check(state_.producers(), core_.executor().NowUs(), rules)};

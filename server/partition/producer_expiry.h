@@ -17,8 +17,8 @@ class ProducerExpiry {
   ProducerExpiry(const ProducerExpiry&) = delete;
   ProducerExpiry& operator=(const ProducerExpiry&) = delete;
 
-  /// The state may have changed.
-  void ChargeBudget() { charge_.Set(state_.producers().bytes()); }
+  /// The state may have changed, or the topic has entered or left the trash.
+  void ChargeBudget();
   void OnLeaderReady() { ArmTimer(); }
   void OnLeadershipLost();
 

@@ -171,10 +171,17 @@ void Producers::Expire(const Idle& idle) {
 
 void Producers::Clear() { *this = Producers(max_producers_); }
 
-size_t Producers::bytes() const {
+size_t Producers::bytes() const { return BytesWith(size()); }
+
+size_t Producers::present_bytes() const {
+  return BytesWith(
+      std::ranges::count_if(entries_, [](const Producer& one) { return one.earlier_ != nullptr; }));
+}
+
+size_t Producers::BytesWith(size_t windows) const {
   constexpr size_t kAllocationOverhead = 16;
   return (entries_.capacity() * sizeof(Producer)) + (by_id_.capacity() * sizeof(uint32_t)) +
-         (size() * (sizeof(Producer::Earlier) + kAllocationOverhead));
+         (windows * (sizeof(Producer::Earlier) + kAllocationOverhead));
 }
 
 void Producers::EncodeTo(std::string* out) const {

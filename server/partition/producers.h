@@ -124,6 +124,8 @@ class Producers {
   }
   /// The memory that they take once each has a full window. It may differ between replicas.
   size_t bytes() const;
+  /// The memory that they take now. It visits each of them.
+  size_t present_bytes() const;
   /// So many, those that appended last, are kept however long they are idle: of who is forgotten, a
   /// batch that comes again is no known duplicate.
   size_t kept_if_idle() const { return max_producers_ / 10; }
@@ -138,6 +140,7 @@ class Producers {
   }
 
  private:
+  size_t BytesWith(size_t windows) const;
   /// Where `producer_id` is in by_id_, or belongs.
   size_t RankOf(int64_t producer_id) const;
   void Remove(Producer& producer);

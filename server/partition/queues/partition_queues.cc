@@ -101,10 +101,7 @@ std::unique_ptr<QueueLeader> PartitionQueues::NewLeader(uint64_t id, const Queue
 void PartitionQueues::Reconcile(bool is_current) {
   if (core_.options().queue_host == nullptr || !core_.replica().IsReadyLeader()) return;
   if (core_.is_restoring()) return;
-  if (core_.in_trash()) {
-    for (const auto& [name, leader] : leaders_) leader->OnTrashed();
-    return;
-  }
+  if (core_.in_trash()) return DropLeadersInTrash();
   std::map<uint64_t, Wanted> missing = WantedQueues();
   std::vector<uint64_t> unwanted;
   for (const auto& [id, state] : core_.state().queues().all()) {
@@ -126,6 +123,17 @@ void PartitionQueues::Reconcile(bool is_current) {
     if (!Propose(id, CloseQueue{id}, [](const Result<Proposed>&) {}).ok()) ReconcileLater();
   }
   for (const auto& [id, wanted] : missing) Open(id, wanted);
+}
+
+/// This frees their tables. They stay until their commands are applied, because after an undelete
+/// their successors begin from the applied state.
+void PartitionQueues::DropLeadersInTrash() {
+  if (leaders_.empty()) return;
+  if (core_.replica().applied() == core_.replica().status().last.index) {
+    return std::exchange(leaders_, {}).clear();
+  }
+  for (const auto& [name, leader] : leaders_) leader->OnTrashed();
+  ReconcileLater();
 }
 
 void PartitionQueues::ConfirmMetadata() {

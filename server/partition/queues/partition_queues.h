@@ -73,6 +73,7 @@ class PartitionQueues {
   std::map<uint64_t, Wanted> WantedQueues() const;
   std::unique_ptr<QueueLeader> NewLeader(uint64_t id, const QueueInfo& queue);
   void Reconcile(bool is_current);
+  void DropLeadersInTrash();
   void ConfirmMetadata();
   void ReconcileLater();
   void Open(uint64_t id, const Wanted& wanted);

@@ -9,6 +9,9 @@ namespace {
 
 /// A reason takes as much memory as so many runs.
 constexpr size_t kRunsOfReason = 8;
+/// A run counts with what it takes in a leader (see QueueMemory). A queue in the trash has no
+/// leader, so this many of its runs take the memory of one.
+constexpr size_t kRunsInTrashPerRun = 5;
 
 }  // namespace
 
@@ -29,8 +32,10 @@ void RunCounts::Update() {
   for (const auto& [id, state] : states) {
     Count& count = counts_[id];
     const auto queue = FindQueue(*metadata, state.name);
+    const size_t runs = state.unfinished.size() + state.dead.size();
     Set(count, queue == nullptr ? count.owner : queue->owner, state.unfinished.size(),
-        state.unfinished.size() + state.dead.size() + (kRunsOfReason * state.reasons.size()));
+        (core_.in_trash() ? runs / kRunsInTrashPerRun : runs) +
+            (kRunsOfReason * state.reasons.size()));
   }
 }
 

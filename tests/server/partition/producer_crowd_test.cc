@@ -94,6 +94,29 @@ TEST_F(ProducerBudgetTest, IdleProducersMakeRoomButNoneThatWroteWithin15Minutes)
   EXPECT_TRUE(cluster_->Produce(OneFrom(1, 1)).ok()) << "a forgotten one goes on without a pause";
 }
 
+TEST_F(ProducerBudgetTest, DeletingTheTopicOfACrowdMakesRoomAndForgetsNobody) {
+  StartCluster(1);
+  Crowd();
+  cluster_->partition(1).UpdateTopic("topic", /*in_trash=*/true);
+  EXPECT_LT(budget(1).used_bytes(), kLimitBytes / 2);
+  cluster_->RunFor(60 * kCrowdMinuteUs);
+  cluster_->partition(1).UpdateTopic("topic", /*in_trash=*/false);
+  EXPECT_EQ(budget(1).pressure(), ProducerBudget::kFull);
+  EXPECT_TRUE(cluster_->Produce(OneFrom(0))->duplicate);
+}
+
+TEST_F(ProducerBudgetTest, TheTrashYieldsAtTheLeastPressureButNotWithin15Minutes) {
+  StartCluster(1);
+  for (int64_t id = 0; id < 10; ++id) cluster_->Produce(OneFrom(id)).value();
+  cluster_->partition(1).UpdateTopic("topic", /*in_trash=*/true);
+  ProducerBudget::Charge elsewhere(&budget(1));
+  elsewhere.Set(kLimitBytes * 3 / 4);
+  cluster_->RunFor(15 * kCrowdMinuteUs - 2 * kSecond);
+  EXPECT_EQ(producers(1).size(), 10u);
+  cluster_->RunFor(2 * kCrowdMinuteUs + 2 * kSecond);
+  EXPECT_EQ(producers(1).size(), 0u);
+}
+
 TEST_F(ProducerBudgetTest, FollowersAndRestartedReplicasAreCharged) {
   StartCluster(3);
   Crowd();

@@ -319,6 +319,46 @@ TEST(Queue, TheTrashEndsItsLocksAndTurningDatesOffFreesTheirRecords) {
   EXPECT_EQ(queue.Drain(), Offsets{1});
 }
 
+TEST(Queue, DelayedRecordsInTheTrashLeaveRoomForOthersAndComeBack) {
+  QueueCluster queue(WithDates());
+  std::map<int, int64_t> due_ms;
+  for (int place = 0; place < 400; ++place) due_ms[place] = queue.DateMs() + 60'000 + place;
+  queue.Add(401, due_ms);
+  ASSERT_EQ(queue.Drain(), Offsets{400});
+  server::Partition& partition = queue.partition(queue.Leader());
+  server::queues::RunBudget& budget = partition.core().options().queue_memory->runs;
+  budget.Change("", 0, budget.limit() - 100);
+  ASSERT_FALSE(budget.HasRoom(""));
+  partition.UpdateTopic("topic", /*in_trash=*/true);
+  EXPECT_TRUE(budget.HasRoom(""));
+  queue.RunFor(120 * kSec);
+  partition.UpdateTopic("topic", /*in_trash=*/false);
+  EXPECT_FALSE(budget.HasRoom(""));
+  EXPECT_EQ(queue.Drain(), Span(0, 400));
+  budget.Change("", budget.limit() - 100, 0);
+}
+
+TEST(Queue, ALeaderInTheTrashEndsAndItsLettersFollowAnUndelete) {
+  QueueCluster queue(WithLetters());
+  queue.Add(2);
+  ASSERT_EQ(queue.Take("a", 1), Offsets{0});
+  queue.target_is_down = true;
+  ASSERT_TRUE(queue.Settle("a", {0}, kReject).ok());
+  server::Partition& partition = queue.partition(queue.Leader());
+  std::optional<Result<bool>> watched;
+  ASSERT_EQ(queue.Drain(), Offsets{1});
+  partition.queues().Watch({.worker = {.queue = "q"}, .max_wait_us = 60 * kSec},
+                           [&watched](Result<bool> got) { watched.emplace(std::move(got)); });
+  partition.UpdateTopic("topic", /*in_trash=*/true);
+  queue.RunFor(kSec);
+  EXPECT_TRUE(watched && !watched->ok()) << "the leader's end fails its watchers";
+  queue.target_is_down = false;
+  partition.UpdateTopic("topic", /*in_trash=*/false);
+  queue.RunFor(10 * kSec);
+  EXPECT_EQ(queue.LetterOffsets(), Offsets{0});
+  EXPECT_EQ(queue.Drain(), Offsets{});
+}
+
 TEST(Queue, ALetterIsCompressedIfItMustAndNeverGoesToATopicThatTheQueueReads) {
   const char* copies = "errors.deadletterqueue.copy.record.enable";
   QueueCluster queue({{server::kDeadLetterTopicKey, "topic"}, {copies, "true"}});
