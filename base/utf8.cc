@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 
 namespace jangada {
 namespace {
@@ -26,13 +27,20 @@ size_t FirstLetter(std::string_view text) {
   return overlong || none ? 0 : more + 1;
 }
 
+bool BeginsWithAsciiWord(std::string_view text) {
+  uint64_t word = 0;
+  if (text.size() < sizeof word) return false;
+  std::memcpy(&word, text.data(), sizeof word);
+  return (word & 0x8080'8080'8080'8080) == 0;
+}
+
 }  // namespace
 
 bool IsUtf8(std::string_view bytes) {
   while (!bytes.empty()) {
-    const size_t letter = FirstLetter(bytes);
-    if (letter == 0) return false;
-    bytes.remove_prefix(letter);
+    const size_t valid = BeginsWithAsciiWord(bytes) ? sizeof(uint64_t) : FirstLetter(bytes);
+    if (valid == 0) return false;
+    bytes.remove_prefix(valid);
   }
   return true;
 }

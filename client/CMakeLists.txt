@@ -48,7 +48,7 @@ add_library(jangada_cli_records OBJECT
   cli/commands/consume_latest.cc cli/commands/consume_ranges.cc cli/commands/produce_command.cc
   cli/commands/produce_at_offset.cc cli/commands/produce_transaction.cc cli/commands/producing.cc cli/input/json_records.cc cli/input/latest_values.cc
   cli/input/line_source.cc cli/input/key_index.cc cli/input/record_source.cc cli/input/tombstone_places.cc
-  cli/output/json.cc cli/output/output.cc cli/output/record_format.cc
+  cli/output/json.cc cli/output/output.cc cli/output/record_format.cc cli/output/record_json.cc
   cli/output/record_output.cc cli/stop_signal.cc)
 target_link_libraries(jangada_cli_records PRIVATE jangada_options jangada_client nlohmann_json::nlohmann_json)
 target_precompile_headers(jangada_cli_records REUSE_FROM jangada_std_headers)

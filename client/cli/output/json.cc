@@ -4,8 +4,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/base64.h"
-#include "base/utf8.h"
 #include "client/admin/cluster_config.h"
 #include "client/cli/input/retention.h"
 #include "client/cli/output/json_values.h"
@@ -91,17 +89,6 @@ Json ConfigsOf(const std::map<std::string, std::string>& configs) {
   Json object = Json::object();
   for (const auto& [key, value] : configs) object[key] = value;
   return object;
-}
-
-/// `name`: text; or, for other bytes, `name`_base64.
-void AddBytes(Json* object, const std::string& name, const std::optional<std::string>& bytes) {
-  if (!bytes.has_value()) {
-    (*object)[name] = nullptr;
-  } else if (IsUtf8(*bytes)) {
-    (*object)[name] = *bytes;
-  } else {
-    (*object)[name + "_base64"] = Base64(*bytes);
-  }
 }
 
 Json CountsOf(const std::vector<PartitionReport>& reports) {
@@ -383,24 +370,6 @@ std::string Produced(const std::string& topic, int64_t sent, int64_t acknowledge
 
 std::string Acknowledged(int32_t partition, int64_t offset, int64_t line) {
   return Line({{"partition", partition}, {"offset", offset}, {"line", line}});
-}
-
-std::string Record(const TopicPartition& where, const jangada::Record& record) {
-  Json headers = Json::array();
-  for (const RecordHeader& header : record.headers) {
-    Json entry{{"name", header.key}};
-    if (!IsUtf8(header.key)) entry["name_base64"] = Base64(header.key);
-    AddBytes(&entry, "value", header.value);
-    headers.push_back(std::move(entry));
-  }
-  Json object{{"topic", where.topic},
-              {"partition", where.partition},
-              {"offset", record.offset},
-              {"timestamp_ms", record.timestamp_ms}};
-  AddBytes(&object, "key", record.key);
-  AddBytes(&object, "value", record.value);
-  object["headers"] = std::move(headers);
-  return Line(object);
 }
 
 std::string Ready(bool ready, const std::vector<std::string>& missing, double waited_seconds) {
