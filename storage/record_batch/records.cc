@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/record_batch/codec.h"
+#include "storage/record_batch/header_view.h"
 #include "storage/record_batch/layout.h"
 
 namespace jangada::storage {
@@ -102,18 +103,21 @@ Result<std::string_view> UnpackStored(std::string_view batch, const BatchHeader&
   return std::string_view(*buffer);
 }
 
+HeaderView TakeHeader(ByteReader& in) {
+  std::optional<std::string_view> key;
+  HeaderView header;
+  CHECK(TakeNullable(in, &key) && key.has_value() && TakeNullable(in, &header.value));
+  header.key = *key;
+  return header;
+}
+
 std::vector<Header> DecodeHeaders(const RecordView& view) {
   std::vector<Header> headers;
   headers.reserve(static_cast<size_t>(view.header_count));
   ByteReader in(view.headers);
-  std::optional<std::string_view> field;
   for (int32_t i = 0; i < view.header_count; ++i) {
-    Header header;
-    CHECK(TakeNullable(in, &field) && field.has_value());
-    header.key = *field;
-    CHECK(TakeNullable(in, &field));
-    if (field.has_value()) header.value = std::string(*field);
-    headers.push_back(std::move(header));
+    const HeaderView header = TakeHeader(in);
+    headers.push_back({std::string(header.key), std::optional<std::string>(header.value)});
   }
   return headers;
 }

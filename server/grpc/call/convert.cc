@@ -30,21 +30,6 @@ storage::Record RecordFrom(const v1::Record& record, int64_t now_ms) {
   return out;
 }
 
-void FillRecord(const storage::RecordView& record, v1::Record* out) {
-  if (record.key) out->set_key(record.key->data(), record.key->size());
-  if (record.value) out->set_value(record.value->data(), record.value->size());
-  for (auto& header : storage::DecodeHeaders(record)) {
-    auto* to = out->add_headers();
-    if (IsUtf8(header.key)) {
-      to->set_key(std::move(header.key));
-    } else {
-      to->set_key(ToUtf8(header.key));
-      to->set_raw_key(std::move(header.key));
-    }
-    if (header.value) to->set_value(std::move(*header.value));
-  }
-}
-
 /// Its message has at least so many bytes.
 size_t LeastBytesOf(const storage::RecordView& record) {
   return record.key.value_or("").size() + record.value.value_or("").size();
@@ -212,7 +197,7 @@ size_t RecordLimitOf(int32_t max_record_bytes) {
 
 Result<Appended> VisitRecords(const FetchedBatch& batch, int64_t from, int64_t to,
                               RecordLimits limits,
-                              const std::function<void(v1::Record&, size_t)>& visit) {
+                              const std::function<void(const PlainRecord&)>& visit) {
   TRY_ASSIGN(const int64_t end, EndOffsetOf(batch));
   const std::string_view stored = batch.bytes.view();
   TRY_ASSIGN(const storage::BatchHeader header, storage::ReadBatchHeader(stored));
@@ -227,7 +212,6 @@ Result<Appended> VisitRecords(const FetchedBatch& batch, int64_t from, int64_t t
   std::string expanded;
   TRY_ASSIGN(const std::string_view plain, storage::UnpackStored(stored, header, &expanded));
   storage::RecordWalker walker(plain, header);
-  v1::Record record;  // its strings keep their memory from one record to the next
   for (;;) {
     TRY_ASSIGN(const storage::RecordView* view, walker.Next());
     if (!view || batch.base_offset + view->offset_delta >= to) return appended;
@@ -237,14 +221,12 @@ Result<Appended> VisitRecords(const FetchedBatch& batch, int64_t from, int64_t t
     const size_t room = std::min(limits.max_record_bytes, limits.is_first ? SIZE_MAX : left);
     size_t bytes = LeastBytesOf(*view);
     if (bytes <= room && view->header_count <= kMaxPlainHeaders) {
-      record.Clear();
-      record.set_offset(offset);
-      record.set_timestamp_ms(header.log_append_time() ? header.max_timestamp_ms
-                                                       : storage::StampOf(header, *view));
-      FillRecord(*view, &record);
-      bytes = record.ByteSizeLong();
+      const PlainRecord record(
+          *view, offset,
+          header.log_append_time() ? header.max_timestamp_ms : storage::StampOf(header, *view));
+      bytes = record.message_bytes();
       if (bytes <= room) {
-        visit(record, bytes);
+        visit(record);
         appended.bytes += bytes;
         limits.is_first = false;
         continue;
@@ -263,7 +245,7 @@ Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t 
   const RecordLimits limits{
       .max_bytes = max_bytes, .max_record_bytes = max_record_bytes, .is_first = out->empty()};
   return VisitRecords(batch, from, to, limits,
-                      [out](v1::Record& record, size_t) { out->Add()->Swap(&record); });
+                      [out](const PlainRecord& record) { record.CopyTo(out->Add()); });
 }
 
 size_t StoredBytes(const FetchResult& result) {

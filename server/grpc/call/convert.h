@@ -11,6 +11,7 @@
 #include "jangada/v1/admin.pb.h"
 #include "jangada/v1/log.pb.h"
 #include "server/broker/broker.h"
+#include "server/grpc/call/plain_record.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::server::grpc_api {
@@ -50,11 +51,10 @@ struct RecordLimits {
   bool is_first = false;  // the answer has no record yet
 };
 /// Visits the batch's records with offsets in [from, to), as many as have `max_bytes`; but the
-/// answer's first in any case. kRecordTooLarge: that one has more than `max_record_bytes`. `visit`
-/// gets each with its size, which the message has cached, and may take its contents.
+/// answer's first in any case. kRecordTooLarge: that one has more than `max_record_bytes`.
 Result<Appended> VisitRecords(const FetchedBatch& batch, int64_t from, int64_t to,
                               RecordLimits limits,
-                              const std::function<void(v1::Record&, size_t)>& visit);
+                              const std::function<void(const PlainRecord&)>& visit);
 /// The same, into `out`.
 Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t to,
                                size_t max_bytes,

@@ -27,26 +27,14 @@ Bytes BodyOf(const FetchedBatch& batch) {
 
 }  // namespace
 
-void ServedRecords::AddLength(size_t bytes) {
-  constexpr int kLengthDelimited = 2;
-  CHECK_LT(field_, 16);  // or its tag takes two bytes
-  copied_.push_back(static_cast<char>(field_ << 3 | kLengthDelimited));
-  for (; bytes >= 0x80; bytes >>= 7) copied_.push_back(static_cast<char>(bytes | 0x80));
-  copied_.push_back(static_cast<char>(bytes));
-}
-
 Result<Appended> ServedRecords::AddPlain(const FetchedBatch& batch, int64_t from, int64_t to,
                                          size_t max_bytes, size_t max_record_bytes) {
   // A message has some more bytes than the stored record.
   if (empty()) copied_.reserve(std::min(stored_bytes_, kPlainResponseBytes) / 8 * 9);
   const RecordLimits limits{
       .max_bytes = max_bytes, .max_record_bytes = max_record_bytes, .is_first = empty()};
-  return VisitRecords(batch, from, to, limits, [this](v1::Record& record, size_t bytes) {
-    AddLength(bytes);
-    const size_t at = copied_.size();
-    copied_.resize(at + bytes);
-    auto* const into = reinterpret_cast<uint8_t*>(copied_.data() + at);
-    CHECK(record.SerializeWithCachedSizesToArray(into) == into + bytes);
+  return VisitRecords(batch, from, to, limits, [this](const PlainRecord& record) {
+    record.AppendAsField(field_, &copied_);
   });
 }
 
@@ -66,7 +54,7 @@ ServedRecords::Fields ServedRecords::Finish(size_t max_fetched_bytes) && {
 
   std::vector<std::pair<size_t, Bytes>> shared;  // each with its place in copied_
   for (const FetchedBatch& batch : batches_) {
-    AddLength(batch.bytes.size());
+    AppendFieldHead(field_, batch.bytes.size(), &copied_);
     copied_.append(
         storage::ServedHead(batch.bytes.view(), batch.base_offset, ServedEpochOf(batch)));
     if (shares && batch.bytes.size() >= kMinSharedBatchBytes) {

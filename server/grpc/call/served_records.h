@@ -48,8 +48,6 @@ class ServedRecords {
   Fields Finish(size_t max_fetched_bytes) &&;
 
  private:
-  void AddLength(size_t bytes);
-
   const int field_;
   const size_t stored_bytes_;
   std::vector<FetchedBatch> batches_;

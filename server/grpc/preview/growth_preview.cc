@@ -27,7 +27,7 @@ Keys KeysIn(const FetchResult& fetched, int64_t from) {
     limits.is_first = true;
     const auto visited =
         VisitRecords(batch, from, INT64_MAX, limits,
-                     [&found](v1::Record& record, size_t) { found = found || record.has_key(); });
+                     [&found](const PlainRecord& record) { found = found || record.has_key(); });
     if (found) return Keys::kFound;
     if (!visited.ok()) return Keys::kUnknown;
     if (visited->bytes >= limits.max_bytes) break;

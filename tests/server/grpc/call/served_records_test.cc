@@ -135,5 +135,33 @@ TEST(ServedRecords, APlainRecordHasNothingOfTheOneBeforeIt) {
   EXPECT_LT(fields.held_bytes, 2 * fields.wire_bytes);
 }
 
+/// Lengths and numbers on both sides of each step in the size of a varint.
+TEST(ServedRecords, PlainRecordsHaveTheBytesThatProtobufWrites) {
+  storage::BatchBuilder builder;
+  for (const size_t step : {0, 128, 16'384}) {
+    for (size_t size = step - std::min<size_t>(step, 24); size < step + 2; ++size) {
+      const std::string bytes(size, '\xe9');
+      const std::string text(size, 'a');
+      builder.Add({.timestamp_ms = static_cast<int64_t>(size), .key = bytes});
+      builder.Add({.timestamp_ms = -1, .value = bytes});
+      builder.Add({.timestamp_ms = INT64_MAX, .headers = {{text, std::nullopt}}});
+      builder.Add({.headers = {{"é", bytes}, {bytes, ""}, {"", std::nullopt}}});
+    }
+  }
+  const Bytes stored = *builder.Build();
+  for (const int64_t base_offset : {int64_t{0}, INT64_MAX - builder.count()}) {
+    const FetchedBatch batch{.base_offset = base_offset, .bytes = stored};
+    v1::ConsumeResponse expected;
+    ASSERT_TRUE(AppendRecords(batch, 0, INT64_MAX, SIZE_MAX, expected.mutable_records()).ok());
+    ASSERT_EQ(expected.records_size(), builder.count());
+    size_t message_bytes = 0;
+    for (const v1::Record& record : expected.records()) message_bytes += record.ByteSizeLong();
+
+    ServedRecords records(v1::ConsumeResponse::kRecordsFieldNumber, 0);
+    EXPECT_EQ(records.AddPlain(batch, 0, INT64_MAX, SIZE_MAX, SIZE_MAX)->bytes, message_bytes);
+    EXPECT_TRUE(JoinedSlices(std::move(records).Finish(kOneFetch)) == expected.SerializeAsString());
+  }
+}
+
 }  // namespace
 }  // namespace jangada::server::grpc_api
