@@ -28,6 +28,7 @@ std::string Printable(std::string_view bytes, std::string_view kept) {
   const std::string text = ToUtf8(bytes);
   std::string shown;
   shown.reserve(text.size());
+  size_t copied = 0;  // letters that stay are copied in runs
   for (size_t at = 0; at < text.size();) {
     const size_t begin = at++;
     uint32_t letter = static_cast<uint8_t>(text[begin]);
@@ -37,11 +38,11 @@ std::string Printable(std::string_view bytes, std::string_view kept) {
       letter = letter << 6U | (static_cast<uint8_t>(text[i]) & 0x3fU);
     }
     if (ActsOnTerminal(letter) && kept.find(text[begin]) == std::string_view::npos) {
-      shown += Escaped(letter);
-    } else {
-      shown.append(text, begin, at - begin);
+      shown.append(text, copied, begin - copied).append(Escaped(letter));
+      copied = at;
     }
   }
+  shown.append(text, copied);
   return shown;
 }
 
