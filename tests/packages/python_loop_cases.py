@@ -5,6 +5,8 @@ import itertools
 import os
 import random
 import signal
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -103,6 +105,16 @@ class ShortcutTest(ShortcutCase):
         loop = self.loop_on_shortcut(consumer := self.consumer())
         self.threads.submit(consumer.close).result(WAIT)
         self.assertEqual((list(loop), self.committed()), ([], 4))
+
+    def test_a_close_by_a_signal_handler_within_a_step_leaves_only_one_record_uncommitted(self) -> None:
+        with mock.patch("jangada._client.BLOCKING.caller", wraps=threading.current_thread) as caller:
+            loop = self.loop_on_shortcut(consumer := self.consumer())
+
+            def handler() -> None:
+                caller.side_effect = None
+                consumer.close()
+            caller.side_effect = handler
+            self.assertEqual(([record.offset for record in loop], self.committed()), ([5], 5))
 
     def test_seek_and_pause_hold_for_the_next_record(self) -> None:
         with self.consumer() as consumer:
@@ -232,6 +244,16 @@ class ShapeTest(LoneNodeCase):
         for compression in ("none", "gzip"):
             self.check_round_trip(f"large-{compression}", [Message(b"", timestamp_ms=5)] * COUNT + messages,
                                   compression)
+
+    def test_a_header_name_may_be_text_once_and_bytes_once_where_python_forbids_comparing_them(self) -> None:
+        program = """
+import jangada, sys
+with jangada.Client(sys.argv[1]) as client:
+    for compression in ("none", "gzip"):
+        with jangada.Producer(client, compression=compression) as producer:
+            producer.send(sys.argv[2], "", headers=[("name", b""), (b"name", b"")]).result()"""
+        subprocess.run([sys.executable, "-bb", "-c", program, self.cluster.addresses(), self.topic], check=True,
+                       timeout=WAIT)
 
     def check_round_trip(self, topic: str, messages: list[Message], compression: Any) -> None:
         def raw(name: str | bytes) -> bytes:

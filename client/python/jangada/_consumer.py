@@ -115,8 +115,11 @@ class Subscription:
             with lock:
                 if self._shortcut is not shortcut or news.is_set or (now := clock()) >= until:
                     return
+                # A signal handler may close between any of these lines, so their order matters.
+                in_hand.clear()
+                if self.is_closed:
+                    return
                 self._poller, holding.member.polled_at = caller(), now
-                # `in_hand` comes first, since a signal handler may close between these lines.
                 in_hand[where] = returned[where] = offset = record.offset
                 positions[where] = offset + 1
                 ahead.taken += 1

@@ -13,7 +13,7 @@ def _field_start(number: int, length: int) -> bytes:
     return varint(number << 3 | 2) + varint(length)
 
 
-@functools.lru_cache(maxsize=1 << 12)
+@functools.lru_cache(maxsize=1 << 12, typed=True)
 def header_start(name: str | bytes, length: int | None) -> bytes:
     """A header as a field of a Record, up to the `length` bytes of its value. None: it has no value.
 

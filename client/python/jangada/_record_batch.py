@@ -61,7 +61,7 @@ def signed_varint(number: int) -> bytes:
     return varint(number << 1 if number >= 0 else ~number << 1 | 1)
 
 
-@functools.lru_cache(maxsize=1 << 12)
+@functools.lru_cache(maxsize=1 << 12, typed=True)
 def header_start(name: str | bytes, length: int | None) -> bytes:
     """A header up to the `length` bytes of its value. None: it has no value."""
     raw = name.encode() if isinstance(name, str) else name
