@@ -204,6 +204,9 @@ class OptionsPreviewTest(RulesCase):
                          "This may erase the offsets of 1 group without members permanently.")
         for change in ({"values": {"trash.min_free_bytes": "900TiB"}}, {"unset": ["trash.min_free_bytes"]}):
             self.assertEqual(self.warnings(**change), "This may erase 1 deleted topic from the trash permanently.")
+        # The other node may have a longer retention of its own, until the cluster sets one.
+        self.assertIn("may erase the offsets", self.warnings(values={"groups.offsets_retention_minutes": "365d"}))
+        self.admin.call("ClusterConfig/AlterClusterConfig", values={"groups.offsets_retention_minutes": "7d"})
         harmless = {"trash.retention_ms": "1h", "trash.min_free_bytes": "1KiB", "log.level": "info",
                     "groups.offsets_retention_minutes": "365d"}
         self.assertEqual(self.warnings(values=harmless, unset=["storage.min_free_bytes"]), "")

@@ -10,6 +10,9 @@ namespace jangada::server {
 namespace {
 
 constexpr char kMinFreeKey[] = "storage.min_free_bytes";
+constexpr char kOffsetsRetentionKey[] = "groups.offsets_retention_minutes";
+constexpr char kTrashMinFreeKey[] = "trash.min_free_bytes";
+constexpr char kTrashRetentionKey[] = "trash.retention_ms";
 
 /// A limit above a disk's free space stops its producers and purges its trash. A disk that is full
 /// already has neither to lose, and must not keep the limit from being lowered for the others.
@@ -97,21 +100,28 @@ Result<OptionLosses> LocalAdmin::LossesOf(const OptionChanges& changes, int64_t 
     if (value) values[key] = *value;
   }
   const RunningConfig after(config_, values);
-  // Each node returns to its own value, which this one does not know.
+  // Where the cluster sets no value each node has its own, which this one does not know.
+  const std::map<NodeId, NodeView> nodes = broker.Nodes();
   const auto is_unset = [&](const std::string& key) {
     return checked.contains(key) && !checked.at(key) && values.contains(key);
   };
+  const auto overrides_peers = [&](const std::string& key) {
+    return nodes.size() > 1 && values.contains(key) && !metadata->cluster_configs.contains(key);
+  };
   OptionLosses losses;
   losses.shortens_offsets =
-      is_unset("groups.offsets_retention_minutes") ||
+      is_unset(kOffsetsRetentionKey) || overrides_peers(kOffsetsRetentionKey) ||
       after.groups.offsets_retention_minutes < before.groups.offsets_retention_minutes;
-  const bool runs_short = std::ranges::any_of(broker.Nodes(), [&](const auto& node) {
-    return TrashMustYield(*metadata, after, node) && !TrashMustYield(*metadata, before, node);
+  const bool sets_space = overrides_peers(kTrashMinFreeKey) || overrides_peers(kMinFreeKey);
+  const bool runs_short = std::ranges::any_of(nodes, [&](const auto& node) {
+    return TrashMustYield(*metadata, after, node) &&
+           (sets_space || !TrashMustYield(*metadata, before, node));
   });
-  if (runs_short || is_unset("trash.retention_ms") || is_unset("trash.min_free_bytes") ||
+  if (runs_short || is_unset(kTrashRetentionKey) || is_unset(kTrashMinFreeKey) ||
       is_unset(kMinFreeKey)) {
     losses.trashed_topics = std::ssize(metadata->trash);
-  } else if (after.trash.retention_ms < before.trash.retention_ms) {
+  } else if (overrides_peers(kTrashRetentionKey) ||
+             after.trash.retention_ms < before.trash.retention_ms) {
     losses.trashed_topics = ExpiredTopics(*metadata, after, broker.DateMs() + within_ms);
     losses.is_certain = true;
   }
