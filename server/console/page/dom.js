@@ -72,9 +72,15 @@ export function button(text, onclick, { needs, ...attributes } = {}) {
   return h("button", { type: "button", onclick, "data-needs": needs, hidden: !may(needs), ...attributes }, text);
 }
 
+/** Backticks in quotes or inside a word belong to a name that a user has chosen. */
+const QUOTED_OR_CODE = /("[^"]*"|(?<![^\s(])`[^`]+`)/;
+
 /** A node's sentences, which have commands and names between backticks. Never for the contents of records. */
 export const prose = (text) =>
-  text && text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h("code", {}, part) : part || null));
+  text &&
+  text
+    .split(QUOTED_OR_CODE)
+    .map((part, i) => (i % 2 && part.startsWith("`") ? h("code", {}, part.slice(1, -1)) : part || null));
 
 export const muted = (text) => h("span", { class: "muted" }, text);
 

@@ -179,7 +179,11 @@ export class RecordList {
 
   /** A reader that begins after the last row of each partition. */
   async #newReader() {
-    const ranges = await this.#rangesIn(await describePartitions([this.#topic.name], LEADER_WAIT_MS));
+    const rangesNow = async (waitMs) => this.#rangesIn(await describePartitions([this.#topic.name], waitMs));
+    const ranges = await rangesNow(LEADER_WAIT_MS).catch((failure) => {
+      if (this.#query.from !== "time") throw failure;
+      return rangesNow(); // without a partition that has lost its leader while the time was looked up
+    });
     const lastListed = new Map(this.#records.map(({ partition, offset }) => [partition, Number(offset)]));
     for (const range of ranges) {
       if (!this.#ends.has(range.partition)) this.#ends.set(range.partition, range.end);

@@ -16,14 +16,14 @@ VALUES = ".record > summary > :nth-child(5)"
 SUMMARY = ".below [role=status]"
 FOLLOWING = "form [aria-pressed=true]"
 # Between the page and its node: while `line` is "slow" a fetch of records waits, and while it is "broken" it fails.
-# "throttled" answers one fetch as a node does when the reader is far over its quota.
+# "throttled" answers one fetch as a node does when the reader is far over its quota. "slow offsets" holds ListOffsets.
 LINE = """
     const send = fetch;
     Object.assign(window, {line: arguments[0], waiting: 0});
     window.fetch = async (url, options) => {
-        if (!url.pathname.endsWith("/Fetch")) return send(url, options);
+        if (!url.pathname.endsWith(line === "slow offsets" ? "/ListOffsets" : "/Fetch")) return send(url, options);
         waiting++;
-        while (line === "slow") await new Promise((resolve) => setTimeout(resolve, 20));
+        while (line.startsWith("slow")) await new Promise((resolve) => setTimeout(resolve, 20));
         waiting--;
         if (line === "broken") throw new TypeError("Failed to fetch");
         const answer = await send(url, options);
@@ -160,6 +160,16 @@ class ReadingTest(unittest.TestCase):
         self.expect(["alive"])
         self.page.expect_all("main .error:not(:empty)", ["Partitions without a leader are left out: 1."])
         self.page.expect_all(SUMMARY, ["1 record, newest first."])
+
+    def test_a_leader_that_dies_while_a_time_is_looked_up_does_not_hold_up_the_other_partitions(self) -> None:
+        self.topic("timeless", ["alive"], nodes=(1, 3))
+        self.open("timeless/records?from=time&time=1000", line="slow offsets")
+        self.await_slow_fetch()
+        self.cluster.kill(3)
+        self.addCleanup(self.cluster.start, 3)
+        self.set_line("")
+        self.expect(["alive"])
+        self.page.expect_all("main .error:not(:empty)", ["Partitions without a leader are left out: 1."])
 
     def test_follow_takes_up_a_partition_whose_leader_died_during_its_first_read(self) -> None:
         self.topic("resumed", ["alive"], nodes=(1, 3))

@@ -49,6 +49,8 @@ class StatesTest(page_case.PageCase):
             self.open(view)
             page.expect(selector, text)
             self.assertNotIn("`", page.texts("body")[0])
+        self.open("groups/a%60b%60%20%60c%60")
+        page.expect("#failure", '"a`b` `c`"')
         self.open("topics/quoting")
         page.expect(".record", "`key`")
         page.press("Partitions")
