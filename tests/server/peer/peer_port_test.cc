@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "jangada/v1/peer.grpc.pb.h"
+#include "server/peer/outbox.h"
 #include "server/peer/unsent_limit.h"
 #include "tests/server/net/connection.h"
 #include "tests/server/peer/test_messages.h"
