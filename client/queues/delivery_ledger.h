@@ -11,7 +11,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "client/rpc/reply.h"
@@ -22,11 +21,7 @@ namespace jangada::client {
 struct RecordPlace {
   TopicPartition where;
   int64_t offset = 0;
-  friend bool operator==(const RecordPlace&, const RecordPlace&) = default;
-  /// Offsets mostly differ, so a look-up seldom compares the topics' names.
-  friend auto operator<=>(const RecordPlace& a, const RecordPlace& b) {
-    return std::tie(a.offset, a.where) <=> std::tie(b.offset, b.where);
-  }
+  friend auto operator<=>(const RecordPlace&, const RecordPlace&) = default;
 };
 
 /// As the message Settlement of queue.proto.

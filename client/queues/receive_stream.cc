@@ -91,7 +91,7 @@ class GrpcReceiveStream final : public ReceiveStream {
       to.set_outcome(static_cast<v1::Settlement::Outcome>(from.outcome));
       if (from.delay_ms) to.set_delay_ms(*from.delay_ms);
       to.set_delivery_id(from.delivery_id);
-      if (!from.reason.empty()) to.set_reason(from.reason);  // an empty one would be allocated too
+      to.set_reason(from.reason);
     }
     const std::lock_guard lock(mutex_);
     if (is_shut_) return;
