@@ -22,15 +22,22 @@ namespace {
 constexpr int64_t kQueuePollMs = 100;
 constexpr int64_t kAskQueueMs = 4'000;
 /// Few enough to leave records to other workers, while the output is slow.
-constexpr int64_t kPrinterInFlight = 100;
+constexpr int64_t kTerminalInFlight = 100;
 /// As many again may wait for a pipe's reader, so that a fast one does not slow the worker down.
-constexpr int64_t kPipeInFlight = 2 * kPrinterInFlight;
+constexpr int64_t kPipeInFlight = 2 * kTerminalInFlight;
+/// A file keeps no record waiting, and the more are accepted together, the fewer syncs they take.
+constexpr int64_t kFileInFlight = 1'000;
 /// Where locks are not renewed, they would run out in a pipe: one for the reader, and one to wait.
 constexpr size_t kUnrenewedInPipe = 2;
 /// The reader of the output may take its time; a command that dies loses its locks at once.
 constexpr int64_t kPrinterWorkMs = 86'400'000;
 /// Records in flight may be on their way here. After so long they count as other workers'.
 constexpr int64_t kInFlightPatienceUs = 1'000'000;
+
+int64_t MostInFlight(const RecordOutput& out) {
+  if (out.has_reader()) return kPipeInFlight;
+  return StdoutIsTerminal() ? kTerminalInFlight : kFileInFlight;
+}
 
 /// The loop of the command: prints, accepts, and knows when it is done.
 class QueuePrinter {
@@ -263,8 +270,8 @@ Status PrintInQueue(const Context& context, const ConsumeOptions& options) {
   TRY_ASSIGN(RecordFormat format,
              RecordFormat::Parse(options.format.empty() ? "%v\\n" : options.format));
   RecordOutput out(context.output);
-  const int64_t in_flight = std::min(options.count > 0 ? options.count : INT64_MAX,
-                                     out.has_reader() ? kPipeInFlight : kPrinterInFlight);
+  const int64_t in_flight =
+      std::min(options.count > 0 ? options.count : INT64_MAX, MostInFlight(out));
   TRY_ASSIGN(const auto worker,
              QueueWorker::Make(context.client, {.queue = options.queue,
                                                 .topics = options.topics,
