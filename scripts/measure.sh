@@ -9,7 +9,7 @@
 #   scripts/measure.sh steadiness [--against FOLDER]  changes of leader under full load; how fast a silent or killed
 #                                                  leader is replaced; beside the programs of another release
 #   scripts/measure.sh rolling [--from FOLDER]     each partition's longest pause in a rolling restart under full load,
-#                                                  or an upgrade from older programs, beside planned moves of its leader
+#                                                  or an upgrade from an older version, beside planned moves of its leader
 #   scripts/measure.sh partitions [--per-topic N]  creation, idle, memory, rolling restart and failover with 10,000
 #                                                  partitions against 1,000; exits with 1 if one grows too fast
 #   scripts/measure.sh nodes [--against FOLDER]    30 nodes: an idle node's bytes and CPU, the bytes for a new leader, a

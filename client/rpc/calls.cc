@@ -41,7 +41,7 @@ Failure LocalFailure(const grpc::Status& status, const std::string& node) {
       failure = {.error = {ErrorCode::kUnsupportedVersion,
                            node +
                                " does not serve this call; is it a Jangada node's gRPC port? Then "
-                               "it runs an older program: upgrade it, or ask another node"}};
+                               "it runs an older version: upgrade it, or ask another node"}};
       break;
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
       if (!SaysTooLarge(status.error_message())) {

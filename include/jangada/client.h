@@ -104,8 +104,8 @@ class Client {
   Status AddNode(int32_t id, int64_t timeout_ms);
   /// Takes a node out permanently. kNotFound, kFailedPrecondition.
   Status RemoveNode(int32_t id, int64_t timeout_ms);
-  /// Lets the cluster use all that its programs know, permanently: no older program can join it any
-  /// more. Returns its feature level. kFailedPrecondition: a node is down or runs an older program;
+  /// Lets the cluster use all that its version knows, permanently: no older version can join it any
+  /// more. Returns its feature level. kFailedPrecondition: a node is down or runs an older version;
   /// the message names it, and nothing was changed.
   Result<uint32_t> FinalizeUpgrade(int64_t timeout_ms);
 

@@ -14,14 +14,14 @@ std::string HindranceBy(const NodeInfo& node, const NodeView& view, uint32_t lev
   }
   if (view.live && view.condition.feature_level >= level) return "";
   if (view.live) {
-    return "node " + number + " still runs an older program: install the new one there, too, and " +
+    return "node " + number + " still runs an older version: install the new one there, too, and " +
            "restart it";
   }
   if (node.removing) {
     return "node " + number +
            " is being removed: wait until `jangada cluster nodes` no longer lists it";
   }
-  return "node " + number + " is down: start it with the new program, or remove it with `jangada " +
+  return "node " + number + " is down: start it with the new version, or remove it with `jangada " +
          "node remove " + number + "`";
 }
 
@@ -58,7 +58,7 @@ Error NeedsFeatureLevel(uint32_t needed, uint32_t present) {
   return {ErrorCode::kFailedPrecondition,
           "this needs feature level " + std::to_string(needed) +
               ", and the cluster still uses level " + std::to_string(present) +
-              ", so that its nodes can go back to an older program: run `jangada cluster "
+              ", so that its nodes can go back to an older version: run `jangada cluster "
               "finalize-upgrade`, then try again"};
 }
 

@@ -257,8 +257,8 @@ void FindUpgrade(const Assessment& all, CauseList& causes) {
               .severity = v1::Cause::NOTICE,
               .what = "an upgrade has been under way",
               .for_ms = all.view.upgrade_for_ms(),
-              .impact = hindrance.empty() ? "all nodes run the new program" : hindrance,
-              .next = std::string(hindrance.empty() ? "" : "once all nodes run the new program, ") +
+              .impact = hindrance.empty() ? "all nodes run the new version" : hindrance,
+              .next = std::string(hindrance.empty() ? "" : "once all nodes run the new version, ") +
                       "to end it, with no way back: jangada cluster finalize-upgrade"});
 }
 

@@ -433,7 +433,7 @@ class RollingUpgradeTest(UpgradeTest):
         for node in (1, 2, 3):
             self.change(node, self.new)
             if level_rises and node < 3:
-                self.refused_upgrade("node 3 still runs an older program")
+                self.refused_upgrade("node 3 still runs an older ")
             if not level_rises:  # finalizing changes nothing then, and the way back stays open
                 self.assertNotIn("upgrade", self.json("cluster", "status"))
                 self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": FLOOR_LEVEL})

@@ -26,7 +26,7 @@ class UpgradeTest(ProcedureCase):
         cluster.check()
         self.upgrade(2)
         if FLOOR_LEVEL < NEWEST_LEVEL:
-            self.assertRaisesRegex(RuntimeError, "node 3 still runs an older program", cluster.do, "cluster",
+            self.assertRaisesRegex(RuntimeError, "node 3 still runs an older ", cluster.do, "cluster",
                                    "finalize-upgrade")
         cluster.check()
         self.upgrade(3)

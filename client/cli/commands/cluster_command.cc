@@ -164,10 +164,10 @@ Command FinalizeUpgradeRow() {
       .name = "finalize-upgrade",
       .about = "Permanently enable the features of the upgraded version",
       .more =
-          "Until then nothing is written that the older program could not read, and every node can "
+          "Until then nothing is written that the older version could not read, and every node can "
           "go back to it. Refused, with nothing changed, while a node is down or still runs the "
-          "older program; the answer names it. It also happens by itself after a day in which all "
-          "nodes were live and ran the new program (cluster.finalize_upgrade_after_minutes in "
+          "older version; the answer names it. It also happens by itself after a day in which all "
+          "nodes were live and ran the new version (cluster.finalize_upgrade_after_minutes in "
           "their configuration). Asks first on a terminal; --yes answers beforehand.",
       .examples = {{"After all nodes run the new version without problems",
                     "jangada cluster finalize-upgrade"}},

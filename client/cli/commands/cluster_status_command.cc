@@ -59,7 +59,7 @@ std::string UpgradeText(const ClusterView& cluster) {
   }
   return "upgrade         to " + level +
          " waits for `jangada cluster finalize-upgrade`; until then each node can go back to its "
-         "older program\n";
+         "older version\n";
 }
 
 std::string StatusText(const ClusterView& cluster, const std::vector<PartitionReport>& reports,

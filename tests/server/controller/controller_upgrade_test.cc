@@ -35,7 +35,7 @@ TEST_F(ControllerUpgradeTest, IsFinalizedOnceEveryNodeKnowsTheLevel) {
   const Result<uint32_t> early = Finalize(2);
   ASSERT_FALSE(early.ok());
   EXPECT_EQ(early.error().code, ErrorCode::kFailedPrecondition);
-  EXPECT_NE(early.error().message.find("node 3 still runs an older program"), std::string::npos)
+  EXPECT_NE(early.error().message.find("node 3 still runs an older version"), std::string::npos)
       << early.error();
   for (const int id : {1, 2, 3}) EXPECT_EQ(LevelAt(id), kFloorFeatureLevel) << id;
 

@@ -190,7 +190,7 @@ TEST(Upgrade, WaitsForEveryMemberAndNamesWhoIsInTheWay) {
   EXPECT_EQ(upgrade.feature_level, 1u);
   EXPECT_EQ(upgrade.next, 2u);
   for (const char* part :
-       {"node 2 still runs an older program", "node 3 is down", "node 4 is being removed"}) {
+       {"node 2 still runs an older version", "node 3 is down", "node 4 is being removed"}) {
     EXPECT_NE(upgrade.hindrance.find(part), std::string::npos) << upgrade.hindrance;
   }
   EXPECT_EQ(upgrade.hindrance.find("node 5"), std::string::npos) << upgrade.hindrance;
