@@ -23,14 +23,11 @@ ABORT_ATTEMPT_SECONDS = 1
 POLL_SECONDS = 0.2
 MOST_POLLED = 500
 
-
 class Broken(Exception):
     """The session cannot go on, and a new one must take its place. Its text is a code, a colon and a sentence."""
 
-
 class Killed(Broken):
     """The producer got a fatal error, although its transaction had not timed out and it had no successor."""
-
 
 class Session(abc.ABC):
     """Its constructor and all calls but `close` may raise Broken."""
@@ -62,10 +59,8 @@ class Session(abc.ABC):
     @abc.abstractmethod
     def close(self) -> None: ...
 
-
 def seen_of(record: jangada.Record) -> Seen:
     return Seen(record.topic, record.partition, record.offset, (record.value or b"").decode(errors="replace"))
-
 
 class PackageSession(Session):
     def __init__(self, options: argparse.Namespace, transactional_id: str, is_clerk: bool) -> None:
@@ -129,7 +124,6 @@ class PackageSession(Session):
         with contextlib.suppress(jangada.JangadaError, TimeoutError):
             self._client.close(timeout=5)
 
-
 class LibrdkafkaSession(Session):
     """It has the library's default settings, and keeps its producer after aborts and broken connections."""
 
@@ -165,7 +159,7 @@ class LibrdkafkaSession(Session):
             is_killed = (error.fatal() or error.code() == error._FATAL) and not self._has_timed_out()
             raise (Killed if is_killed else Broken)(f"{error.name()}: {error.str()}") from None
         finally:
-            # A request that timed out may fall into the next transaction (docs/develop/transactions.md, KAFKA-17754).
+            # A request that timed out may fall into the next transaction (docs/reference/kafka.md, KAFKA-17754).
             self.is_suspect = self._has_timed_out()
 
     def poll(self) -> list[Seen]:
@@ -240,6 +234,5 @@ class LibrdkafkaSession(Session):
         if self._consumer is not None:
             with contextlib.suppress(confluent_kafka.KafkaException):
                 self._consumer.close()
-
 
 SESSIONS = dict(zip(PYTHON_BANK.apis, (PackageSession, LibrdkafkaSession), strict=True))

@@ -195,7 +195,7 @@ TEST_P(SlowElectionTest, LeadersLeaveASilentNodeAndReturnInFewTerms) {
     ASSERT_EQ(led, kPartitions / 3);
     const raft::Term before = SumOfTerms(other);
     cluster_.node(silent).Pause();
-    // The bound of "Known limits" in docs/operate/operating.md.
+    // The bound of "Delays" in docs/reference/limits.md.
     const int64_t within_us = (2 * swarm_.config.raft.election_timeout_ms * kMs) + (7 * sync_us);
     const auto have_all_left = [&] { return count_ready(false) == kPartitions; };
     if (!driver_.RunUntil(within_us, have_all_left)) {
