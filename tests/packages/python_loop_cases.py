@@ -174,6 +174,53 @@ class ShortcutTest(ShortcutCase):
             self.assertEqual(following.result(WAIT).offset, 100)
 
 
+def interrupted(step: Callable[[], Any], place: int, first_function: str) -> bool:
+    """Runs `step`, and raises KeyboardInterrupt at one of the places in the package where Python runs signal handlers.
+
+    They count from the start of `first_function`. False: the step has ended before that place.
+    """
+    package, left = os.path.dirname(jangada.__file__), None
+
+    def watch(frame: Any, event: str, _: object) -> None:
+        nonlocal left
+        if event in ("call", "c_return") and frame.f_code.co_filename.startswith(package):
+            if left is None and frame.f_code.co_name == first_function:
+                left = place
+            if left is not None and (left := left - 1) < 0:
+                raise KeyboardInterrupt
+
+    sys.setprofile(watch)
+    try:
+        step()
+    except KeyboardInterrupt:
+        return True
+    finally:
+        sys.setprofile(None)
+    return False
+
+
+class InterruptTest(ShortcutCase):
+    """The program catches the interrupt, so it may poll on, or end its block normally."""
+
+    def test_an_interrupted_poll_skips_no_record(self) -> None:
+        with self.consumer() as consumer:
+            for place in itertools.count():
+                self.assertEqual(consumer.poll(WAIT, 1)[0].offset, place)
+                if not interrupted(lambda: consumer.poll(WAIT, 3), place, "take"):
+                    break
+                self.assertEqual(consumer.positions()[self.here], place + 1)
+        self.assertGreater(place, 10)
+
+    def test_an_interrupted_loop_neither_skips_nor_repeats_a_record(self) -> None:
+        with self.consumer() as consumer:
+            for place in itertools.count():
+                if not interrupted(self.loop_on_shortcut(consumer).__next__, place, "shortcut"):
+                    break
+                self.assertEqual((consumer.positions()[self.here], next(iter(consumer)).offset), (5, 5))
+                consumer.seek(self.here, 0)
+        self.assertGreater(place, 3)
+
+
 class TurnTest(LoopCase):
     """Each record takes longer than a turn, and the work never awaits anything."""
 

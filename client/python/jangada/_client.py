@@ -143,7 +143,7 @@ class Consumer[Key = bytes, Value = bytes](BaseConsumer[Key, Value]):
 
     def poll(self, timeout: float | None = None, max_records: int = 500) -> list[Record[Key, Value]]:
         """Waits up to `timeout` seconds for records. The poll that notices a close returns none; later ones raise."""
-        return run(self._own().poll(BLOCKING, BLOCKING.caller(), timeout, max_records))
+        return self._own().poll_blocking(timeout, max_records)
 
     def __iter__(self) -> Iterator[Record[Key, Value]]:
         """Record by record, until the consumer is closed."""

@@ -23,7 +23,7 @@ from ._nodes import PAUSE_SECONDS, Nodes
 from ._records import Record, TopicPartition
 from ._starts import Starts
 from ._topic_watch import TopicWatch
-from ._waiting import TURN_SECONDS, Deadline, Job, Signal, Waiter
+from ._waiting import BLOCKING, TURN_SECONDS, Deadline, Job, Signal, Waiter, run
 
 AUTO_COMMIT_SECONDS = 1.0
 LEAVE_SECONDS = 5.0
@@ -52,6 +52,7 @@ class Subscription:
         self._process = _fork.current()
         self._polling = threading.Lock()
         self._poller: object = None
+        self._polls = 0  # that have begun, and so have marked the records before them as done
         self._has_told_of_close = False
         self._news = Signal()
         self._lock = threading.RLock()  # guards all below
@@ -92,9 +93,27 @@ class Subscription:
             self._poller, self.has_polled = poller, True
             return await self._poll(waiter, Deadline(timeout), max_records)
         finally:
+            self._polling.release()
             if member := self._member:
                 member.polled_at = time.monotonic()
-            self._polling.release()
+
+    def poll_blocking(self, timeout: float | None, max_records: int) -> list[Record[Any, Any]]:
+        """A signal handler, as that of Ctrl-C, may raise after the poll has taken records."""
+        polls, poller = self._polls, BLOCKING.caller()
+        try:
+            return run(self.poll(BLOCKING, poller, timeout, max_records))
+        except BaseException as error:
+            if not isinstance(error, JangadaError) and self._polls != polls and self._poller is poller:
+                self._put_back()
+            raise
+
+    def _put_back(self) -> None:
+        """The program has not got the records in hand, so they come again."""
+        with self._lock:
+            if holding := self._holding:
+                holding.positions.update(holding.in_hand)
+                holding.in_hand.clear()
+            self._stop_reading()
 
     def shortcut(self, waiter: Waiter) -> Iterator[Record[Any, Any]]:
         """The records that further polls for one record would return, for as long as they had nothing else to do.
@@ -112,17 +131,22 @@ class Subscription:
         for record in piece.records:
             if _fork.current() is not process:
                 return
-            with lock:
-                if self._shortcut is not shortcut or news.is_set or (now := clock()) >= until:
-                    return
-                # A signal handler may close between any of these lines, so their order matters.
-                in_hand.clear()
-                if self.is_closed:
-                    return
-                self._poller, holding.member.polled_at = caller(), now
-                in_hand[where] = returned[where] = offset = record.offset
-                positions[where] = offset + 1
-                ahead.taken += 1
+            try:
+                with lock:
+                    if self._shortcut is not shortcut or news.is_set or (now := clock()) >= until:
+                        return
+                    # A signal handler may close or raise between any of these lines, so their order matters.
+                    in_hand.clear()
+                    if self.is_closed:
+                        return
+                    self._poller, holding.member.polled_at = caller(), now
+                    in_hand[where] = returned[where] = offset = record.offset
+                    positions[where] = offset + 1
+                    ahead.taken += 1
+            except BaseException:
+                if in_hand.get(where) == record.offset:
+                    self._put_back()
+                raise
             yield record
 
     async def _poll(self, waiter: Waiter, deadline: Deadline, max_records: int) -> list[Record[Any, Any]]:
@@ -130,6 +154,7 @@ class Subscription:
             self._shortcut, self._shortcut_until = None, 0.0
             if self._holding and not self.is_closed:
                 self._holding.in_hand.clear()
+            self._polls += 1
         while True:
             if self._news.is_set:
                 self._news = Signal()

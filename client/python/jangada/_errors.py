@@ -80,5 +80,5 @@ def from_rpc(error: grpc.RpcError, address: str) -> JangadaError:
                             "address", code, retriable=True, maybe_done=True)
     said = error.details()
     if not said and error.code() == grpc.StatusCode.UNIMPLEMENTED:
-        said = "the node does not know this call; it runs an older program"
+        said = "the node does not know this call; it runs an older version"
     return JangadaError(f"{address}: {said}", error.code().name, maybe_done=True)
