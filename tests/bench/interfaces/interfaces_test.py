@@ -1,6 +1,10 @@
 """bench.sh --interfaces: each load still moves its records, one that does not is found, and the table is in order."""
 
+import contextlib
+import io
+import pathlib
 import re
+import tempfile
 import unittest
 
 from tests.bench.interfaces import commands, lone_record, main, producing, reading, table
@@ -26,6 +30,17 @@ class InterfacesTest(unittest.TestCase):
                                          (reading.reading, Done(10, value_bytes=1), "bytes of lazy: 1, expected")):
                 with self.subTest(complaint), self.assertRaisesRegex(RuntimeError, complaint):
                     stage.measure(Run(job, Load("lazy", lambda _, done=done: done), LOGS, 10))
+
+    def test_a_wrong_argument_is_named_before_a_node_starts(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "empty.log").touch()
+        for option, value in (("--only", "("), ("--only", "nothing"), ("--length", "nan"), ("--length", "inf"),
+                              ("--lines", str(folder))):
+            with self.subTest(value), contextlib.redirect_stderr(io.StringIO()) as said:
+                with self.assertRaises(SystemExit) as ended:
+                    main.parse([option, value])
+                self.assertEqual(ended.exception.code, 2)
+                self.assertRegex(said.getvalue(), f"error: .*({option}|{re.escape(value)})")
 
     def test_the_worst_ratio_comes_first_and_missed_aims_are_marked(self) -> None:
         printed = table.render([Line("good", "a", Figure(1, 2, aim=1), Figure(2, 2, aim=1)),

@@ -5,11 +5,12 @@ import argparse
 import collections
 import dataclasses
 import functools
+import math
 import pathlib
-import re
 import sys
 from collections.abc import Callable
 
+from tests.bench.against_kafka import pattern
 from tests.bench.interfaces import commands, groups, lone_record, producing, queues, reading, table, transactions
 from tests.bench.interfaces.inputs import LOGS, log_lines
 from tests.bench.interfaces.rows import Row, Run
@@ -84,26 +85,32 @@ class Benchmark:
         return lines + self.lone_record()
 
 
+def row_names() -> list[str]:
+    rows = [*JOB_ROWS, *(row for topics in COMMAND_TIMES for row in commands.rows_for(topics, 1))]
+    return [*(row.name for row in rows), lone_record.NAME]
+
+
 def parse(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.sh --interfaces", description=__doc__)
-    parser.add_argument("--only", type=re.compile, default="", metavar="PATTERN")
+    parser.add_argument("--only", type=pattern, default="", metavar="PATTERN")
     parser.add_argument("--lines", type=pathlib.Path, metavar="FOLDER")
     parser.add_argument("--released", type=pathlib.Path, metavar="FOLDER")
     parser.add_argument("--rounds", type=int, default=1, metavar="N")
     parser.add_argument("--length", type=float, default=1, metavar="FACTOR")
     options = parser.parse_args(words)
-    if options.rounds < 1 or options.length <= 0:
-        parser.error("--rounds and --length must be positive")
-    if options.lines and not any(options.lines.glob("*.log")):
-        parser.error(f"{options.lines} has no *.log file")
+    if options.rounds < 1 or not 0 < options.length < math.inf:
+        parser.error("--rounds and --length must be positive numbers")
+    if options.lines and not log_lines(options.lines):
+        parser.error(f"{options.lines} has no *.log file with a line")
+    if not any(map(options.only.search, row_names())):
+        parser.error("no row's name matches --only")
     if options.released and not (options.released / "jangada-server").exists():
         parser.error(f"{options.released} has no jangada-server")
     return options
 
 
 def main() -> None:
-    if not (lines := Benchmark(parse(sys.argv[1:])).run()):
-        sys.exit("No row's name matches --only.")
+    lines = Benchmark(parse(sys.argv[1:])).run()
     print(f"{table.render(lines)}\n\n{table.LEGEND}")
 
 
