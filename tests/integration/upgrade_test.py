@@ -79,10 +79,10 @@ class UpgradeTest(unittest.TestCase):
         self.cluster.restart(node, programs)
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
 
-    def refused_upgrade(self, sentence: str) -> None:
+    def refused_upgrade(self, pattern: str) -> None:
         ran = self.cli.run("cluster", "finalize-upgrade")
         self.assertEqual(ran.code, 5, ran)
-        self.assertIn(sentence, ran.err)
+        self.assertRegex(ran.err, pattern)
 
     def kill_during_the_first_start(self) -> None:
         """Once a node has recorded the floor, once it has opened its store, and once the controller has a leader."""
@@ -433,7 +433,7 @@ class RollingUpgradeTest(UpgradeTest):
         for node in (1, 2, 3):
             self.change(node, self.new)
             if level_rises and node < 3:
-                self.refused_upgrade("node 3 still runs an older ")
+                self.refused_upgrade("node 3 still runs an older (program|version)")
             if not level_rises:  # finalizing changes nothing then, and the way back stays open
                 self.assertNotIn("upgrade", self.json("cluster", "status"))
                 self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": FLOOR_LEVEL})

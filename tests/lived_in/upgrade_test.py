@@ -26,8 +26,8 @@ class UpgradeTest(ProcedureCase):
         cluster.check()
         self.upgrade(2)
         if FLOOR_LEVEL < NEWEST_LEVEL:
-            self.assertRaisesRegex(RuntimeError, "node 3 still runs an older ", cluster.do, "cluster",
-                                   "finalize-upgrade")
+            self.assertRaisesRegex(RuntimeError, "node 3 still runs an older (program|version)", cluster.do,
+                                   "cluster", "finalize-upgrade")
         cluster.check()
         self.upgrade(3)
         cluster.check()
