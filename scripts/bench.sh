@@ -2,7 +2,7 @@
 # Compares Jangada's nodes with Apache Kafka's, or its clients with Kafka's clients, on this machine and in one run.
 #
 #   scripts/bench.sh --against kafka [--released FOLDER] [--rounds N] [--seconds S] [...]
-#   scripts/bench.sh --interfaces [--only PATTERN] [--lines FOLDER] [--released FOLDER] [--rounds N] [--length FACTOR]
+#   scripts/bench.sh --interfaces [--only PATTERN] [--lines FOLDER] [--released FOLDER] [--rounds N] [--seconds S] [...]
 #
 #   --against kafka   Apache Kafka 4.4.0 from Maven Central, three nodes each, on the disk and on a memory disk;
 #                     prints one table of ratios, aims and verdicts (--against kafka --help)
@@ -21,6 +21,7 @@
 #   --lines FOLDER    takes the records from its *.log files (default: generated lines)
 #   --released FOLDER compares the nodes' cost of a lone record with that of these programs
 #   --rounds N        prints the medians of so many rounds (default: 1)
+#   --seconds S       repeats each run until it has taken so long (default: once)
 #   --length FACTOR   multiplies the records of each run; at 1 a run takes about a second, and a round 4 minutes
 #
 # It measures the programs of $JANGADA_BIN, interface_load among them, and the Python package of the interpreter

@@ -25,6 +25,7 @@ from typing import Any
 
 from tests.backup import raw_kafka
 from tests.bench import kafka_bulk
+from tests.bench.rounds import repeat_for
 from tests.fixture import harness
 from tests.fixture.backups import PATIENCE, BucketCluster, await_upload, tiered
 from tests.fixture.harness import say
@@ -88,6 +89,13 @@ class Bench:
         access = NodeAccess([], {}) if prefix is None else self.bucket.for_nodes(prefix)
         return BucketCluster(access, nodes=3, folder=self.folder / name)
 
+    def read_rates(self, read_history: Callable[[], float]) -> list[float]:
+        """MB/s of each round, which repeats a read that answers its own."""
+        def duration(rate: float) -> float:
+            return float(self.options.history_megabytes / rate)
+        return [statistics.harmonic_mean(repeat_for(self.options.seconds, read_history, duration))
+                for _ in range(self.options.rounds)]
+
     # ---- uploads ----
 
     def write_once(self, cluster: BucketCluster, has_bucket: bool) -> tuple[float, float]:
@@ -135,8 +143,7 @@ class Bench:
         cluster.create(HISTORY, "remote.log.copy.disable=true", partitions=PARTITIONS)
         gigabytes = fill(cluster, HISTORY, self.options.history_megabytes)
         await_rest(pids_of(cluster))
-        self.local_rates = [report_of(load(cluster, "consume", HISTORY))["mb_per_s"]
-                            for _ in range(self.options.rounds)]
+        self.local_rates = self.read_rates(lambda: report_of(load(cluster, "consume", HISTORY))["mb_per_s"])
         alone = paced_p99(lambda: time.sleep(self.options.seconds))
 
         def uploaded() -> int:
@@ -167,17 +174,18 @@ class Bench:
     def read(self, cluster: BucketCluster) -> None:
         folder = f"/chunks/{cluster.json('topic', 'describe', HISTORY)['id']}/"
         keys = [key for key in self.bucket.objects(HISTORY) if folder in key]
-        plain, kafka, downloads = [], [], []
-        for _ in range(self.options.rounds):
+        downloads = []
+
+        def read_through_nodes() -> float:
             cluster.stop()  # which empties the caches
             cluster.start()
             cluster.do("wait", "--caught-up")
-            plain.append(self.download_rate(keys))
             read = report_of(load(cluster, "consume", HISTORY))
-            kafka.append(read["mb_per_s"])
             downloads.append(cluster.requests("downloaded_bytes") / read["bytes"])
             if downloads[-1] < 1:
                 harness.stop_with("the reader's records did not all come from the bucket")
+            return float(read["mb_per_s"])
+        plain, kafka = self.read_rates(lambda: self.download_rate(keys)), self.read_rates(read_through_nodes)
         say(f"read: MB/s of a Kafka reader from the bucket {spread(kafka, 0)}, of a plain download {spread(plain, 0)}; "
             f"ratio {spread([one / other for one, other in zip(kafka, plain, strict=True)])}")
         say(f"read: MB/s of the same reader from the disks {spread(self.local_rates, 0)}; the bucket gives "
@@ -281,7 +289,7 @@ def main() -> None:
              "--rounds": (3, "of uploads, after one that warms up, and of reads"),
              "--history-megabytes": (1000, "of the topic that is the backlog, and is then read"),
              "--readers": (200, "at random offsets"),
-             "--seconds": (5, "of the paced producer alone, and of the random readers"),
+             "--seconds": (10, "of a round of reads, of the paced producer alone, and of the random readers"),
              "--partitions": (10_000, "of the restore")}
     for name, (default, meaning) in sizes.items():
         parser.add_argument(name, type=int, default=default, help=f"{meaning} (default: {default})")

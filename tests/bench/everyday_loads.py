@@ -17,6 +17,7 @@ from typing import Any
 
 from tests.bench.comparison_loads import GIGA, LOAD_SECONDS, PARTITIONS, RECORD_BYTES, Loads
 from tests.bench.rival_kafka import Jangada, Kafka, java, run_tool
+from tests.bench.rounds import repeat_for
 from tests.fixture import harness
 from tests.fixture.local_cluster import ENDS_WITH_US, wait_until
 
@@ -180,10 +181,13 @@ class EverydayLoads(Loads):
             yield from self.measure("slow", load)
 
     def readers(self) -> Rounds:
+        def slowest(reports: list[Any]) -> float:
+            return float(max(one["seconds"] for one in reports))
+
         def load() -> dict[str, float]:
-            reports = self.together(READERS, "consume", topic)
-            read = sum(one["bytes"] for one in reports)
-            return {"speed": read / max(one["seconds"] for one in reports) / 1e6, "units": read / GIGA}
+            passes = repeat_for(self.options.seconds, lambda: self.together(READERS, "consume", topic), slowest)
+            read = sum(one["bytes"] for reports in passes for one in reports)
+            return {"speed": read / sum(map(slowest, passes)) / 1e6, "units": read / GIGA}
         with self.topic("readers") as topic:
             self.run("produce", topic, "--records", int(min(2, self.options.seconds / 5) * GIGA) // RECORD_BYTES)
             yield from self.measure("readers", load)

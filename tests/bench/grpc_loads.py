@@ -8,11 +8,12 @@ from typing import Any
 from tests.bench.comparison_loads import GIGA, LOAD_SECONDS, RECORD_BYTES
 from tests.bench.everyday_loads import EverydayLoads, Rounds
 from tests.bench.rival_kafka import Jangada
+from tests.bench.rounds import repeat_for
 
 BATCH_BYTES = 128 << 10
 IN_FLIGHT_RECORDS = 16 << 10
 LONE_BYTES, LONE_RECORDS_A_SECOND = 200, 200
-BULK_RECORDS_A_SECOND = 40_000  # about; both APIs get the same number
+BULK_RECORDS_A_SECOND = 150_000  # about; both APIs get the same number
 MOST_READ_GB = 1.5  # more than the nodes cache
 
 Load = Callable[[], dict[str, float]]
@@ -31,16 +32,19 @@ class GrpcLoads(EverydayLoads):
     def reader(self) -> Rounds:
         records = int(min(MOST_READ_GB, self.options.seconds / 5) * GIGA) // RECORD_BYTES
 
-        def figures(report: Any) -> dict[str, float]:
-            if report["records"] != records:
-                raise RuntimeError(f"{report['records']} of {records} records were read")
-            return {"speed": records / report["seconds"], "units": report["bytes"] / GIGA}
+        def figures(read: Callable[[], Any]) -> dict[str, float]:
+            reports = repeat_for(self.options.seconds, read, lambda report: report["seconds"])
+            for report in reports:
+                if report["records"] != records:
+                    raise RuntimeError(f"{report['records']} of {records} records were read")
+            return {"speed": len(reports) * records / sum(report["seconds"] for report in reports),
+                    "units": sum(report["bytes"] for report in reports) / GIGA}
 
         with self.topic("reader") as topic:
             self.run("produce", topic, "--records", records, "--batch-bytes", BATCH_BYTES, "--idempotent")
             yield from self.in_turns(
-                "reader", lambda: figures(self.bench("consume", topic, "--duration", f"{LOAD_SECONDS}s")),
-                lambda: figures(self.run("consume", topic)))
+                "reader", lambda: figures(lambda: self.bench("consume", topic, "--duration", f"{LOAD_SECONDS}s")),
+                lambda: figures(lambda: self.run("consume", topic)))
 
     def writes(self, figure: str, words: tuple[object, ...], grpc: tuple[object, ...], kafka: tuple[object, ...],
                units_a_record: float) -> Rounds:

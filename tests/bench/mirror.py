@@ -6,10 +6,12 @@ Then the mirror's peak memory, for a source of one Jangada node with many partit
 import argparse
 import collections
 import contextlib
+import functools
 import json
 import os
 import pathlib
 import re
+import statistics
 import subprocess
 import tempfile
 import time
@@ -18,6 +20,7 @@ from typing import NamedTuple
 
 from tests.bench import kafka_bulk, rival_kafka
 from tests.bench.bucket import cpu_seconds, spread
+from tests.bench.rounds import repeat_for
 from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, Cluster, free_offset, listens, wait_until
 from tests.mirror.mirroring import Mirror, write_properties
@@ -26,6 +29,7 @@ OURS, MIRROR_MAKER = "mirror run", "MirrorMaker 4.4.0"
 MIRROR_MAKER_JVM = ("-Xms256M", "-Xmx2G", *rival_kafka.BROKER_JVM[2:])  # as its start script has them
 PARTITIONS = 6
 PARTITIONS_IN_TOPIC = 100
+ROUND_SECONDS = 10  # a shorter copy is repeated
 PATIENCE = 600  # seconds
 
 
@@ -87,7 +91,9 @@ def time_copy(pid: int, others: list[int], target: Cluster, load: Load, records:
     began, own_before, others_before = time.monotonic(), cpu_seconds(pid), cpu_seconds(*others)
     wait_until(lambda: copied_records(target, load.topic) >= records, PATIENCE, "the last record", 0.1)
     gigabytes = (records - early) * load.record_bytes / 1e9
-    return {"MB/s": 1000 * gigabytes / (time.monotonic() - began),
+    seconds = time.monotonic() - began
+    return {"seconds of one copy": seconds,
+            "MB/s": 1000 * gigabytes / seconds,
             "processor s/GB of the copier": (cpu_seconds(pid) - own_before) / gigabytes,
             "processor s/GB of both clusters": (cpu_seconds(*others) - others_before) / gigabytes,
             "peak MiB of the copier": peak_mib(pid)}
@@ -95,6 +101,15 @@ def time_copy(pid: int, others: list[int], target: Cluster, load: Load, records:
 
 def peak_mib(pid: int) -> float:
     return int(re.findall(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[0]) / 1024
+
+
+def copy_once(name: str, jars: pathlib.Path, kafka: rival_kafka.Kafka, folder: pathlib.Path, load: Load,
+              records: int) -> dict[str, float]:
+    os.sync()
+    with Cluster(folder) as target, copier(name, jars, kafka.bootstrap(), target, load) as pid:
+        figures = time_copy(pid, [*kafka.pids(), *map(target.pid, target.members)], target, load, records)
+    target.forget()
+    return figures
 
 
 def compare(folder: pathlib.Path, options: argparse.Namespace) -> None:
@@ -112,13 +127,10 @@ def compare(folder: pathlib.Path, options: argparse.Namespace) -> None:
             found: dict[str, dict[str, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
             for turn in range(options.rounds):
                 for name in sorted((OURS, MIRROR_MAKER), reverse=turn % 2 == 1):
-                    os.sync()
-                    with Cluster(folder / "target") as target, copier(name, jars, kafka.bootstrap(), target,
-                                                                      load) as pid:
-                        others = [*kafka.pids(), *map(target.pid, target.members)]
-                        for title, value in time_copy(pid, others, target, load, records).items():
-                            found[title][name].append(value)
-                    target.forget()
+                    copy = functools.partial(copy_once, name, jars, kafka, folder / "target", load, records)
+                    copies = repeat_for(ROUND_SECONDS, copy, lambda figures: figures["seconds of one copy"])
+                    for title in copies[0]:
+                        found[title][name].append(statistics.mean(figures[title] for figures in copies))
             harness.say(f"{load.topic}:")
             for title, values in found.items():
                 ratios = [ours / theirs for ours, theirs in zip(values[OURS], values[MIRROR_MAKER], strict=True)]

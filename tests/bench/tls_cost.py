@@ -20,6 +20,7 @@ import subprocess
 import tempfile
 import time
 
+from tests.bench.rounds import repeat_for
 from tests.fixture import harness
 from tests.fixture.closed_cluster import CLOSED, ClosedCluster, Identity
 from tests.fixture.harness import say
@@ -73,7 +74,9 @@ class Subject:
         wait_until(rests, 120, "the nodes to rest")
         return self.cpu()
 
-    def transfer(self, api: str, direction: str, topic: str, source: pathlib.Path, records: int) -> None:
+    def transfer(self, api: str, direction: str, topic: str, source: pathlib.Path, records: int) -> float:
+        """Returns the seconds that it took."""
+        began = time.monotonic()
         kcat = ["kcat", "-b", self.cluster.addresses("kafka"), *self.who.kcat_options(), "-q", "-t", topic]
         if api == "grpc":
             moved = json.loads(output_of(BIN / "jangada", "-b", self.cluster.addresses(), *self.who.options(), "bench",
@@ -86,15 +89,17 @@ class Subject:
             moved = records  # or it would have failed
         if moved < records:
             harness.stop_with(f"{api} {direction}: only {moved} of {records} records")
+        return time.monotonic() - began
 
-    def measure(self, api: str, source: pathlib.Path, records: int) -> dict[str, float]:
+    def measure(self, api: str, source: pathlib.Path, records: int, seconds: float) -> dict[str, float]:
         topic = f"cost-{secrets.token_hex(4)}"
         self.cluster.run("topic", "create", topic, "--partitions", str(PARTITIONS), "--replicas", "3")
         costs, after = {}, self.cpu_at_rest()
         for direction in ("produce", "consume"):
-            self.transfer(api, direction, topic, source, records)
+            transfer = functools.partial(self.transfer, api, direction, topic, source, records)
+            times = len(repeat_for(seconds, transfer, float))
             before, after = after, self.cpu_at_rest()
-            costs[direction] = (after - before) / (records * RECORD_BYTES / 1e9)
+            costs[direction] = (after - before) / (times * records * RECORD_BYTES / 1e9)
         self.cluster.run("topic", "delete", topic, "--yes", "--purge")
         return {**costs, "both": sum(costs.values())}
 
@@ -134,14 +139,15 @@ def report(costs: Costs, ciphers: dict[str, str]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="measure.sh tls", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--megabytes", type=int, default=256, help="for each cluster and API in a round")
-    parser.add_argument("--rounds", type=int, default=7, help="after one that warms up")
+    parser.add_argument("--megabytes", type=int, default=256, help="of one transfer")
+    parser.add_argument("--seconds", type=float, default=10, help="for which a round repeats each transfer")
+    parser.add_argument("--rounds", type=int, default=3, help="after one that warms up")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build", help="for some GB, which are removed")
     options = parser.parse_args()
     if min(options.megabytes, options.rounds) < 1:
         parser.error("--megabytes and --rounds must be 1 or more")
 
-    say(f"commit {harness.commit()}, {options.rounds} rounds of {options.megabytes} MB")
+    say(f"commit {harness.commit()}, {options.rounds} rounds of {options.seconds:g} s")
     records = options.megabytes * 1_000_000 // RECORD_BYTES
     costs: Costs = collections.defaultdict(list)
     options.dir.mkdir(parents=True, exist_ok=True)
@@ -155,7 +161,7 @@ def main() -> None:
         for turn in range(1 + options.rounds):
             for api in APIS:
                 for name in subjects if turn % 2 else reversed(subjects):
-                    measured = subjects[name].measure(api, source, records)
+                    measured = subjects[name].measure(api, source, records, options.seconds if turn else 0)
                     for direction in measured if turn else ():
                         costs[name, api, direction].append(measured[direction])
         ciphers = {port: subjects["tls"].cipher(port) for port in (*APIS, "peer")}

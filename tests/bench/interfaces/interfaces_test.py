@@ -12,6 +12,7 @@ from tests.bench.interfaces.inputs import LOGS, log_lines
 from tests.bench.interfaces.rows import Done, Load, Run
 from tests.bench.interfaces.stage import new_stage
 from tests.bench.interfaces.table import Figure, Line
+from tests.bench.rounds import repeat_for
 from tests.fixture.local_cluster import BIN
 
 
@@ -35,12 +36,17 @@ class InterfacesTest(unittest.TestCase):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "empty.log").touch()
         for option, value in (("--only", "("), ("--only", "nothing"), ("--length", "nan"), ("--length", "inf"),
-                              ("--lines", str(folder))):
+                              ("--seconds", "inf"), ("--lines", str(folder))):
             with self.subTest(value), contextlib.redirect_stderr(io.StringIO()) as said:
                 with self.assertRaises(SystemExit) as ended:
                     main.parse([option, value])
                 self.assertEqual(ended.exception.code, 2)
                 self.assertRegex(said.getvalue(), f"error: .*({option}|{re.escape(value)})")
+
+    def test_a_round_repeats_its_work_until_it_has_lasted_long_enough(self) -> None:
+        for seconds, expected in ((0, [4]), (4, [4]), (10, [4, 5, 3])):
+            with self.subTest(seconds):
+                self.assertEqual(repeat_for(seconds, iter([4, 5, 3, 9]).__next__, float), expected)
 
     def test_the_worst_ratio_comes_first_and_missed_aims_are_marked(self) -> None:
         printed = table.render([Line("good", "a", Figure(1, 2, aim=1), Figure(2, 2, aim=1)),

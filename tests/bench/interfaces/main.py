@@ -16,6 +16,7 @@ from tests.bench.interfaces.inputs import LOGS, log_lines
 from tests.bench.interfaces.rows import Row, Run
 from tests.bench.interfaces.stage import Cost, Stage, new_stage
 from tests.bench.interfaces.table import Figure, Line
+from tests.bench.rounds import repeat_for
 from tests.fixture.local_cluster import BIN
 
 JOB_ROWS = [*producing.ROWS, *reading.ROWS, *groups.ROWS, *transactions.ROWS, *queues.ROWS]
@@ -41,14 +42,19 @@ class Benchmark:
         return [dataclasses.replace(row, ours=self.scaled(row.ours), theirs=self.scaled(row.theirs))
                 for row in rows if self.options.only.search(row.name)]
 
+    def one_round(self, stage: Stage, run: Run) -> Cost:
+        costs = repeat_for(self.options.seconds, lambda: stage.measure(run),
+                           lambda cost: run.records * cost.elapsed_seconds)
+        cost, records = table.mean(costs), len(costs) * run.records
+        print(f"{run.job.__name__}: {run.load.name}; {run.input.name}: {records:,} in "
+              f"{records * cost.elapsed_seconds:.2f} s, {1 / cost.elapsed_seconds:,.0f} a second",
+              file=sys.stderr, flush=True)
+        return cost
+
     def in_rounds(self, runs: list[tuple[Stage, Run]]) -> dict[tuple[Stage, Run], Cost]:
         costs = collections.defaultdict(list)
         for stage, run in self.options.rounds * list(dict.fromkeys(runs)):
-            cost = stage.measure(run)
-            costs[stage, run].append(cost)
-            print(f"{run.job.__name__}: {run.load.name}; {run.input.name}: {run.records:,} in "
-                  f"{run.records * cost.elapsed_seconds:.2f} s, {1 / cost.elapsed_seconds:,.0f} a second",
-                  file=sys.stderr, flush=True)
+            costs[stage, run].append(self.one_round(stage, run))
         return {key: table.median(rounds) for key, rounds in costs.items()}
 
     def compare(self, rows: list[Row], prepare: Callable[[Stage], None]) -> list[Line]:
@@ -97,9 +103,12 @@ def parse(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--released", type=pathlib.Path, metavar="FOLDER")
     parser.add_argument("--rounds", type=int, default=1, metavar="N")
     parser.add_argument("--length", type=float, default=1, metavar="FACTOR")
+    parser.add_argument("--seconds", type=float, default=0, metavar="S")
     options = parser.parse_args(words)
     if options.rounds < 1 or not 0 < options.length < math.inf:
         parser.error("--rounds and --length must be positive numbers")
+    if not 0 <= options.seconds < math.inf:
+        parser.error("--seconds must be a number, and not negative")
     if options.lines and not log_lines(options.lines):
         parser.error(f"{options.lines} has no *.log file with a line")
     if not any(map(options.only.search, row_names())):

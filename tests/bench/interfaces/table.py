@@ -42,6 +42,10 @@ def _number(value: float | None) -> str:
     return "-" if not value else f"{value:,.0f}" if value >= 100 else f"{value:.{1 if value >= 10 else 2}f}"
 
 
+def mean(costs: list[Cost]) -> Cost:
+    return Cost(*map(statistics.mean, zip(*costs, strict=True)))
+
+
 def median(costs: list[Cost]) -> Cost:
     return Cost(*map(statistics.median, zip(*costs, strict=True)))
 
