@@ -142,9 +142,12 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
   const auto* create = std::get_if<request::CreateTopic>(&request);
   const auto* registration = std::get_if<request::RegisterNode>(&request);
   const NodeInfo* known = registration ? metadata().FindNode(registration->node.id) : nullptr;
-  if (known != nullptr && body.ok()) registered_us_[known->id] = context_.executor.NowUs();
   const bool nothing_new =
       body.ok() && known != nullptr && *known == std::get<record::RegisterNode>(*body).node;
+  // A node that hears nobody repeats its registration for as long as that lasts.
+  if (known != nullptr && body.ok() && !nothing_new) {
+    registered_us_[known->id] = context_.executor.NowUs();
+  }
   const auto* level = body.ok() ? std::get_if<record::SetFeatureLevel>(&*body) : nullptr;
   const bool has_level = level != nullptr && level->level == metadata().feature_level;
   const bool by_metadata =

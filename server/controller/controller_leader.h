@@ -112,7 +112,7 @@ class ControllerLeader {
   ControllerGroup& group_;
   ControllerMachine& machine_;
   const int64_t started_us_;  // before that this node could not see whether others live
-  std::map<NodeId, int64_t> registered_us_;  // when each member last asked this leader for it
+  std::map<NodeId, int64_t> registered_us_;  // when each member last registered something new
   Random random_;
   int64_t reclaiming_until_us_ = 0;  // see PlanPurge
   Newcomers newcomers_;

@@ -204,9 +204,11 @@ class ControllerTest : public testing::Test {
     for (int64_t left_us = static_cast<int64_t>(seconds * kSecond); left_us > 0;
          left_us -= kSecond / 10) {
       for (auto& [id, hears] : nodes_) {
+        if (deaf_.contains(NodeId(id))) continue;
         for (const auto& [other, machine] : log_.machines) {
           NodeStatus status;
           status.from = other;
+          if (deaf_.contains(other)) status.unheard = {NodeId(id)};
           status.condition.draining = drained_.contains(other);
           status.condition.feature_level =
               levels_.contains(other) ? levels_.at(other) : kFloorFeatureLevel;
@@ -251,6 +253,7 @@ class ControllerTest : public testing::Test {
   std::map<NodeId, uint32_t> levels_;  // the feature levels that nodes tell; else the floor
   uint32_t recorded_level_ = kFloorFeatureLevel;  // in the data directories of nodes that boot
   std::set<NodeId> drained_;
+  std::set<NodeId> deaf_;  // get no statuses, and say so in their own
   std::map<int, std::unique_ptr<TestNode>> nodes_;
 };
 

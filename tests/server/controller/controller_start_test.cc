@@ -158,6 +158,15 @@ TEST_F(ControllerStartTest, ANodeThatHasJustRegisteredIsNotDownBeforeItsFirstSta
   EXPECT_TRUE(Outcome(moved).ok()) << Outcome(moved).error();
 }
 
+TEST_F(ControllerStartTest, ANodeThatHearsNobodyHoldsUpNoChange) {
+  BootThree();
+  ASSERT_TRUE(CreateTopic(1, Topic("before", 1, 1)).ok());
+  deaf_ = {NodeId(3)};
+  RunForSeconds(15);
+  const Result<Uuid> created = CreateTopic(2, Topic("meanwhile", 1, 2));
+  EXPECT_TRUE(created.ok()) << created.error();
+}
+
 TEST_F(ControllerStartTest, ANodeCorrectsTheAddressesThatACopyOfItRegistered) {
   BootThree();
   request::RegisterNode copy{{}, MakeNode(3)};
