@@ -64,6 +64,7 @@ def busy(cluster: harness.Cluster, options: argparse.Namespace) -> tuple[int, di
     kafka = cluster.addresses("kafka")
     with Compiler():
         load = subprocess.run([harness.BIN / "kafka_load", "produce", "--bootstrap", kafka, "--topic", TOPIC,
+                               "--round-robin", str(options.partitions),  # or some get no record for seconds
                                "--record-bytes", "1000", "--in-flight-bytes", str(64 << 20),
                                "--seconds", str(options.minutes * 60)], capture_output=True, text=True, check=False)
     if load.returncode not in (0, 1) or not load.stdout:
