@@ -62,7 +62,7 @@ def measure(folder: pathlib.Path, window: int, rounds: int, touches: bool) -> No
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="measure.sh page-cache", description=__doc__)
-    parser.add_argument("--window-mib", type=int, default=160, help="of each node (%(default)s)")
+    parser.add_argument("--window-mib", type=int, default=112, help="of each node (%(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="each fills 60 windows of the disk (%(default)s)")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build", help="for the nodes, which are removed")
     options = parser.parse_args()
