@@ -1,6 +1,7 @@
 #include "client/admin/recovery.h"
 
 #include <grpc/support/time.h>
+#include <grpcpp/channel.h>
 
 #include "client/core.h"
 #include "client/waits.h"

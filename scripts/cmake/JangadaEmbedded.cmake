@@ -38,6 +38,9 @@ endfunction()
 foreach(folder base proto storage client)
   add_subdirectory(${folder} EXCLUDE_FROM_ALL)
 endforeach()
+# The compiler gets the same files as in the full build, which the tests vouch for.
+include(${CMAKE_CURRENT_LIST_DIR}/JangadaUnity.cmake)
+jangada_unity_build(${PROJECT_SOURCE_DIR})
 
 target_include_directories(jangada_client SYSTEM INTERFACE ${PROJECT_SOURCE_DIR}/include)
 target_compile_features(jangada_client INTERFACE cxx_std_23)

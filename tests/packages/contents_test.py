@@ -147,6 +147,12 @@ class ContentsTest(unittest.TestCase):
         run("cmake", "-S", project, "-B", build, "-G", "Ninja", f"-DFETCHCONTENT_SOURCE_DIR_JANGADA={ROOT}",
             *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in absent))
         commands = run("ninja", "-C", build, "-t", "commands")
-        self.assertEqual(set(re.findall(rf" -c {re.escape(str(ROOT))}/(client(?=/(?!cli/))|\S+)/", commands)),
+        sources = re.findall(rf" -c {re.escape(str(ROOT))}/(\S+)", commands)
+        unity_files = [build / name for name in re.findall(r" -c (\S+\.unity\.cc)", commands)]
+        self.assertTrue(unity_files, "a file that lacks an #include compiles only beside the others")
+        for file in unity_files:
+            self.assertEqual(file.read_text(), (BIN.parent / "unity" / file.name).read_text())
+            sources += re.findall(r'#include "(.+)"', file.read_text())
+        self.assertEqual({re.findall(r"^(client(?=/(?!cli/))|\S+)/", source)[0] for source in sources},
                          {"base", "client", "storage/record_batch"})
         self.assertNotRegex(commands, "-Werror|-O2|rocksdb")
