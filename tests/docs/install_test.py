@@ -59,7 +59,7 @@ class InstallTest(unittest.TestCase):
         files = set(re.findall(r'^# \d+ "(/[^"]+)"', text, re.MULTILINE)) - {str(everything)}
         foreign = {file for file in files if re.search(r"grpc|google|absl|rocksdb|boost|spdlog|asio", file)}
         self.assertEqual(foreign, set())
-        ours = {pathlib.Path(file).name for file in files if "jangada" in file}
+        ours = {path.name for path in map(pathlib.Path, files) if path.is_relative_to(workshop.INSTALLED)}
         self.assertEqual(ours, set(HEADERS))
 
     def test_the_whole_archive_links_into_a_shared_library_that_finds_its_cluster_in_the_environment(self):
