@@ -2,6 +2,7 @@
 // lost log tails, missing files. After each the store opens, and whatever it does not have any more
 // it says it has lost.
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <map>
@@ -167,6 +168,36 @@ TEST(RocksDamage, ALostTailOfTheWriteAheadLogMarksEveryGroup) {
     EXPECT_EQ(states.size(), kGroups);
     for (const GroupState& state : states) EXPECT_TRUE(state.damaged && state.forgot_votes);
   }
+}
+
+TEST(RocksDamage, AMissingTableIsNoticedAtTheStartThoughFewTablesAreOpened) {
+  const TempFolder master;
+  for (uint64_t life = 1; life <= 4; ++life) {  // each leaves a table of each family to the next
+    RunningStore running(SmallOptions(master.path()));
+    ASSERT_TRUE(running.call().Append(GroupId(life), MakeEntries(1, 3, kTerm, 0)).ok());
+  }
+  rlimit usual{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit few{.rlim_cur = 160, .rlim_max = usual.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &few), 0);
+  int tables = 0;
+  for (const fs::path& file : FilesUnder(master.path())) {
+    if (file.extension() != ".sst") continue;
+    ++tables;
+    const TempFolder copy;
+    fs::copy(master.path(), copy.path(), fs::copy_options::recursive);
+    fs::remove(copy.path() / fs::relative(file, master.path()));
+    if (RocksDb looked_into; LookInto(SmallOptions(copy.path()), &looked_into).ok()) {
+      const auto rows = looked_into.Walk(looked_into.meta, nullptr, nullptr);
+      rows->SeekToFirst();
+      while (rows->Valid()) rows->Next();
+      EXPECT_TRUE(rows->status().ok()) << rows->status().ToString();
+    }
+    const auto opened = OpenRocksDb(SmallOptions(copy.path()), /*is_new=*/false);
+    EXPECT_TRUE(opened.ok() && opened->found == Found::kNothing) << file.filename();
+  }
+  setrlimit(RLIMIT_NOFILE, &usual);
+  EXPECT_GE(tables, 3);
 }
 
 TEST(RocksDamage, AStoreMadeInPlaceOfALostOneNoticesThatItsFirstWriteIsGone) {
