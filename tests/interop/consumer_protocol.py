@@ -110,17 +110,23 @@ class Group(contextlib.ExitStack):
         deadline = time.monotonic() + SECONDS
         while True:
             *lines, self.unfinished_line = (self.unfinished_line + self.reader.read()).split("\n")
-            for line in lines:
-                self.judge.take(line)
+            try:
+                for line in lines:
+                    self.judge.take(line)
+            except Failed as broken:
+                raise Failed(f"{broken}; last on stderr: {self.last_errors()}") from None
             if condition():
                 return
             for name, member in self.members.items():
                 if member.process.poll() is not None:
                     raise Failed(f"{name} ended with {member.end()} before {what}: {member.last_error()}")
             if time.monotonic() > deadline:
-                said = {name: member.last_error() for name, member in self.members.items()}
-                raise Failed(f"waited in vain until {what}; owners: {self.judge.owners}; last on stderr: {said}")
+                raise Failed(f"waited in vain until {what}; owners: {self.judge.owners}; "
+                             f"last on stderr: {self.last_errors()}")
             time.sleep(0.1)
+
+    def last_errors(self) -> dict[str, str]:
+        return {name: member.last_error() for name, member in self.members.items()}
 
     def described(self) -> dict[str, Any]:
         return json.loads(self.stage.cluster.run("group", "describe", f"{self.topic}-group", "-o", "json",
