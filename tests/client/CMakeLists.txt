@@ -3,7 +3,8 @@ jangada_test(client_tests
   SOURCES cli/balance/balance_plan_test.cc cli/balance/balance_property_test.cc cli/balance/move_window_test.cc
     cli/bench/bench_test.cc cli/cli_test.cc cli/command_line_test.cc
     cli/compaction_test.cc cli/dev/dev_test.cc cli/input/key_index_test.cc cli/input/setting_units_test.cc
-    cli/output/partition_report_test.cc cli/output/record_json_test.cc cli/parser/arguments_test.cc cli/parser/completion_test.cc
+    cli/output/partition_report_test.cc cli/output/record_json_test.cc cli/output/record_output_test.cc
+    cli/parser/arguments_test.cc cli/parser/completion_test.cc
     cli/parser/suggest_test.cc cli/parser/values_test.cc cli/recover/recover_plan_test.cc
     cli/recover/recover_survey_test.cc cli/settings/profile_test.cc
     cli/status/catch_up_watch_test.cc cli/stream_commands_test.cc client_test.cc consumer_assignment_test.cc

@@ -52,7 +52,7 @@ RecordOutput::RecordOutput(const Output& output) : output_(output) {
 }
 
 RecordOutput::~RecordOutput() {
-  if (!CheckReader().ok()) (void)std::raise(SIGPIPE);  // as a further write would
+  if (has_check_failed_ || !CheckReader().ok()) (void)std::raise(SIGPIPE);  // as a write would
   pthread_sigmask(SIG_SETMASK, &earlier_mask_, nullptr);
 }
 
@@ -109,8 +109,9 @@ void RecordOutput::Refresh() {
   if (!is_reader_gone_ && is_all_taken() && NowUs() - taken_at_us_ >= hold_us) done_ = taken_;
 }
 
-Status RecordOutput::CheckReader() const {
+Status RecordOutput::CheckReader() {
   if (!is_reader_gone_ || is_all_done() || StopSignal::caught() != 0) return {};
+  has_check_failed_ = true;
   return Error{ErrorCode::kIoError, "the reader of stdout has ended before the last record"};
 }
 

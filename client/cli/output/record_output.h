@@ -32,8 +32,9 @@ class RecordOutput {
   Status Write(std::string_view records);
   /// Looks how far the reader has come, and whether it is still there.
   void Refresh();
-  /// kIoError: Refresh has found the reader gone, and some records are not done.
-  Status CheckReader() const;
+  /// kIoError: Refresh has found the reader gone, and some records are not done. The process then
+  /// ends by SIGPIPE, also if another signal comes in between.
+  Status CheckReader();
   /// Gives the reader time: microseconds at first, and up to 50 ms if it has been busy for long.
   void Pause() const;
 
@@ -75,6 +76,7 @@ class RecordOutput {
   int64_t taken_before_period_ = 0;
   int64_t taken_in_last_period_ = 0;
   bool is_reader_gone_ = false;
+  bool has_check_failed_ = false;
   bool has_write_failed_ = false;
 };
 
