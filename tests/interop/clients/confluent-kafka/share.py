@@ -3,6 +3,7 @@
 import os
 import select
 import sys
+import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
@@ -10,9 +11,10 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 def main(connection: dict[str, str]) -> None:
     topic = os.environ["TOPIC"]
     journal = os.open(os.environ["JOURNAL"], os.O_WRONLY | os.O_APPEND)
+    # librdkafka may retry an automatic commit after a later commit has succeeded, which sets the offset back.
     consumer = Consumer({**connection, "group.id": f"{topic}-group",
                          "group.protocol": os.environ["PROTOCOL"], "auto.offset.reset": "earliest",
-                         "auto.commit.interval.ms": 200})
+                         "enable.auto.commit": False})
 
     def note(event: str) -> None:
         os.write(journal, f"{os.environ['NAME']} {event}\n".encode())
@@ -21,17 +23,24 @@ def main(connection: dict[str, str]) -> None:
         for one in partitions:
             note(f"{event} {one.partition}")
 
-    def on_revoke(_: Consumer, partitions: list[TopicPartition]) -> None:
+    def commit() -> None:
         try:
             consumer.commit(asynchronous=False)
         except KafkaException as error:
             if error.args[0].code() != KafkaError._NO_OFFSET:
                 print("not committed:", error, file=sys.stderr)
+
+    def on_revoke(_: Consumer, partitions: list[TopicPartition]) -> None:
+        commit()
         note_each("revoked", partitions)
 
     consumer.subscribe([topic], on_assign=lambda _, partitions: note_each("assigned", partitions),
                        on_revoke=on_revoke, on_lost=lambda _, partitions: note_each("lost", partitions))
+    commit_at = 0.0
     while not select.select([sys.stdin], [], [], 0)[0]:
+        if time.monotonic() >= commit_at:
+            commit()
+            commit_at = time.monotonic() + 0.2
         if (message := consumer.poll(0.2)) is None:
             continue
         if message.error():
