@@ -81,6 +81,13 @@ class EitherWay:
         self.assertEqual(self.take(consumer.stdout, 2), [3, 4])
         self.assertEqual((consumer.wait(PATIENCE), self.done()), (0, 5))
 
+    def test_a_slow_reader_is_given_no_more_than_it_takes_before_a_signal_or_a_rebalance_stops_waiting(self) -> None:
+        self.fill(1000)
+        consumer = self.start("--follow")
+        self.take(consumer.stdout, 3)
+        self.eventually(lambda: self.done() == 2, "two records to be done")
+        self.assertLessEqual(len(consumer.stdout.read(10_000).split()), 3)
+
     def test_a_follower_ends_with_a_reader_that_dies_at_the_last_record(self) -> None:
         self.fill(3)
         consumer = self.start("--follow")
@@ -189,13 +196,6 @@ class GroupPipeTest(EitherWay, PipeCase):
         """A member of another topic comes and goes."""
         self.do("produce", "other", "--create", "--value", "x")
         self.do("consume", "other", "--group", self.name, "--from", "end")
-
-    def test_a_slow_reader_is_given_no_more_than_it_takes_before_a_partition_must_move(self) -> None:
-        self.fill(1000)
-        consumer = self.start("--follow")
-        self.take(consumer.stdout, 3)
-        self.eventually(lambda: self.done() == 2, "two records to be done")
-        self.assertLessEqual(len(consumer.stdout.read(10_000).split()), 3)
 
     def test_a_rebalance_repeats_nothing_that_is_in_the_pipe(self) -> None:
         self.fill(5)

@@ -86,7 +86,7 @@ class QueuePrinter {
   Status Step() {
     // No event says that the reader has made room for more records, so the pipe is polled.
     const bool awaits_reader = !out_.is_all_taken();
-    if (!Done() && (!awaits_reader || undone_.size() < most_in_pipe_)) {
+    if (!Done() && (!awaits_reader || (undone_.size() < most_in_pipe_ && out_.Room() > 0))) {
       TRY_ASSIGN(std::optional<QueueDelivery> delivery,
                  worker_.Next(awaits_reader ? 0 : kQueuePollMs));
       if (delivery) return Print(*std::move(delivery));
