@@ -5,13 +5,16 @@ import collections
 import contextlib
 import inspect
 import itertools
+import os
 import socket
+import sys
 import threading
 import types
 from collections.abc import Callable, Generator
 from typing import Any
 from unittest import mock
 
+import jangada
 from jangada._waiting import BLOCKING
 
 from tests.packages.support import Cluster
@@ -140,3 +143,31 @@ async def _cancelled(coroutine: Any, at: int, is_late: bool) -> Any:
                 error = cancellation
 
     return await steps()
+
+
+def interrupted(step: Callable[[], Any], place: int, first_function: str) -> bool:
+    """Runs `step`, and raises KeyboardInterrupt at one of the places in the package where Python runs signal handlers.
+
+    They count from the start of `first_function`. False: the step has ended before that place.
+    """
+    package, left = os.path.dirname(jangada.__file__), None
+
+    def watch(frame: Any, event: str, function: Any) -> None:
+        nonlocal left
+        if event == "c_return" and function.__name__ == "__enter__":  # Python runs no handler before the block begins
+            return
+        if event in ("call", "c_return") and frame.f_code.co_filename.startswith(package):
+            if left is None and frame.f_code.co_name == first_function:
+                left = place
+            if left is not None and (left := left - 1) < 0:
+                raise KeyboardInterrupt
+
+    sys.setprofile(watch)
+    try:
+        step()
+    except KeyboardInterrupt:
+        return True
+    finally:
+        sys.setprofile(None)
+    assert left is None or left >= 0, f"the interrupt at place {place} was swallowed"
+    return False

@@ -1,6 +1,7 @@
 """The fast paths of the installed Python package: loops over a consumer, and records that are encoded in bulk."""
 
 import asyncio
+import functools
 import itertools
 import os
 import random
@@ -16,6 +17,7 @@ from unittest import mock
 import jangada
 from jangada import Consumer, HeaderName, JangadaError, Message, Producer, Record, TopicPartition
 
+from tests.packages.python_faults import interrupted
 from tests.packages.python_support import WAIT, LoneNodeCase
 from tests.packages.support import wait_until
 
@@ -174,31 +176,6 @@ class ShortcutTest(ShortcutCase):
             self.assertEqual(following.result(WAIT).offset, 100)
 
 
-def interrupted(step: Callable[[], Any], place: int, first_function: str) -> bool:
-    """Runs `step`, and raises KeyboardInterrupt at one of the places in the package where Python runs signal handlers.
-
-    They count from the start of `first_function`. False: the step has ended before that place.
-    """
-    package, left = os.path.dirname(jangada.__file__), None
-
-    def watch(frame: Any, event: str, _: object) -> None:
-        nonlocal left
-        if event in ("call", "c_return") and frame.f_code.co_filename.startswith(package):
-            if left is None and frame.f_code.co_name == first_function:
-                left = place
-            if left is not None and (left := left - 1) < 0:
-                raise KeyboardInterrupt
-
-    sys.setprofile(watch)
-    try:
-        step()
-    except KeyboardInterrupt:
-        return True
-    finally:
-        sys.setprofile(None)
-    return False
-
-
 class InterruptTest(ShortcutCase):
     """The program catches the interrupt, so it may poll on, or end its block normally."""
 
@@ -210,6 +187,24 @@ class InterruptTest(ShortcutCase):
                     break
                 self.assertEqual(consumer.positions()[self.here], place + 1)
         self.assertGreater(place, 10)
+
+    def test_a_consumer_polls_on_wherever_a_poll_was_interrupted(self) -> None:
+        with self.consumer() as consumer:
+            for place in itertools.count():
+                self.assertEqual(consumer.poll(WAIT, 1)[0].offset, place)
+                if not interrupted(lambda: consumer.poll(WAIT, 3), place, "poll"):
+                    break
+        self.assertGreater(place, 20)
+
+    def test_and_wherever_its_first_poll_was(self) -> None:
+        self.client.create_topic("one", partitions=1)
+        self.client.produce("one", "a")
+        for place in itertools.count():
+            with Consumer(self.client, f"one-{place}", "one") as consumer:
+                if not interrupted(functools.partial(consumer.poll, WAIT), place, "poll"):
+                    break
+                self.assertEqual(consumer.poll(WAIT, 1)[0].offset, 0)
+        self.assertGreater(place, 20)
 
     def test_an_interrupted_loop_neither_skips_nor_repeats_a_record(self) -> None:
         with self.consumer() as consumer:

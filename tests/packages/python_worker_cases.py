@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import functools
+import itertools
 import json
 import logging
 import os
@@ -18,7 +20,7 @@ from typing import Any
 import jangada
 from jangada import Client, JangadaError, Job, Message, Record, Worker
 
-from tests.packages.python_faults import Interrupted, Interrupter, LinkedCluster
+from tests.packages.python_faults import Interrupted, Interrupter, LinkedCluster, interrupted
 from tests.packages.python_support import SMALL, WAIT
 from tests.packages.support import ROOT, ClosedCluster, Cluster, wait_until
 
@@ -116,6 +118,32 @@ class OneNodeTest(WorkerCase):
         self.take(self.worker(), b"b").ack()  # and no one has that worker any more
         self.expect(workers=(), waiting=1)
         self.take(self.worker(), b"c").ack()
+
+    def test_a_worker_goes_on_wherever_a_poll_or_an_ack_was_interrupted(self) -> None:
+        with self.worker(max_work_time=10 * WAIT) as worker:
+            for place in itertools.count():
+                self.write("first", "second")
+                worker.poll(WAIT).ack().result(WAIT)
+                self.expect(waiting=0, in_flight=1)
+                was_interrupted = interrupted(lambda: worker.poll(WAIT).ack(), place, "poll")
+                deadline = time.monotonic() + WAIT
+                while (queue := self.client.describe_queue(self.name)).waiting + queue.in_flight + queue.delayed:
+                    self.assertLess(time.monotonic(), deadline, f"after an interrupt at place {place}")
+                    if job := worker.poll(0.02):
+                        job.ack()
+                if not was_interrupted:
+                    break
+        self.assertGreater(place, 30)
+        self.expect(dead=0)
+
+    def test_and_wherever_its_first_poll_was(self) -> None:
+        for place in itertools.count():
+            with self.worker() as worker:
+                if not interrupted(functools.partial(worker.poll, 0), place, "poll"):
+                    break
+                self.write("a")
+                self.take(worker, b"a").ack().result(WAIT)
+        self.assertGreater(place, 10)
 
     def in_another_program(self, end: str) -> None:
         program = f"import jangada, os, sys\njob = jangada.Worker(jangada.Client(), *sys.argv[1:]).poll()\n{end}"

@@ -3,10 +3,14 @@
 The node's answers name a place in a topic, so a place has one claim at a time. A later delivery there replaces a claim
 that the program still works on, and waits for the answer to one that is settled. No I/O; the receiver's lock guards
 all of it.
+
+Python runs a signal handler, which may raise, around calls. So `take` and `settle` change a claim without a call between.
 """
 
+import functools
 import itertools
 import time
+import weakref
 from collections import OrderedDict
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -21,6 +25,12 @@ Place = tuple[str, int, int]  # topic, partition, offset
 
 SETTLEMENTS_PER_REQUEST = 1000
 REASON_CHARACTERS = 2000  # bounds a request; the node shortens a reason further
+
+
+class Hold:
+    """Whoever has this can settle a claim. If it goes before that, the claim counts as dropped."""
+
+    __slots__ = ("__weakref__",)
 
 
 @dataclass(eq=False, slots=True)
@@ -38,6 +48,7 @@ class Claim:
     is_sent: bool = False  # on the present stream, and not answered
     maybe_done: bool = False  # by an earlier try
     successor: Claim | None = None
+    hold: weakref.ref[Hold] | None = None  # while the program has it unsettled
 
 
 def name_of(place: Place) -> str:
@@ -46,6 +57,7 @@ def name_of(place: Place) -> str:
 
 class Claims:
     def __init__(self, queue: str, timeout: float) -> None:
+        self.dropped: dict[Claim, object] = {}  # any thread adds to it, without the lock
         self._queue = queue
         self._timeout = timeout
         self._all: dict[Place, Claim] = {}
@@ -63,11 +75,14 @@ class Claims:
 
     # ---- the program ----
 
-    def take(self) -> tuple[Claim, Delivery] | None:
+    def take(self, hold: Hold) -> tuple[Claim, Delivery] | None:
         if not self._unseen:
             return None
-        claim, _ = self._unseen.popitem(last=False)
-        delivery, claim.delivery = claim.delivery, None
+        claim = next(iter(self._unseen))
+        # The callback is no Python code, since a finalizer swallows a KeyboardInterrupt that is raised within it.
+        watch = weakref.ref(hold, functools.partial(self.dropped.__setitem__, claim))
+        delivery, claim.delivery, claim.hold = claim.delivery, None, watch
+        del self._unseen[claim]
         assert delivery is not None
         return claim, delivery
 
@@ -78,16 +93,18 @@ class Claims:
     def settle(self, claim: Claim, outcome: Wire.Outcome.ValueType, delay_ms: int | None = None,
                reason: str = "") -> Settlement:
         """REQUIRES: it is not settled."""
-        claim.outcome, claim.delay_ms, claim.settlement = outcome, delay_ms, Settlement()
-        claim.reason = reason and reason[:REASON_CHARACTERS].encode(errors="replace").decode()
+        reason = reason and reason[:REASON_CHARACTERS].encode(errors="replace").decode()
         claim.expires_at = time.monotonic() + self._timeout
-        if self._all.get(claim.place) is not claim:
+        is_replaced = self._all.get(claim.place) is not claim
+        claim.settlement, claim.outcome, claim.delay_ms, claim.reason = Settlement(), outcome, delay_ms, reason
+        claim.hold = None
+        if is_replaced:
             error = JangadaError("the record was delivered again meanwhile", "FAILED_PRECONDITION")
             error.topic, error.partition, error.offset = claim.place
             claim.settlement._finish(error)
             return claim.settlement
-        self._unseen.pop(claim, None)
         self._due[claim] = None
+        self._unseen.pop(claim, None)
         return claim.settlement
 
     def retry_seen(self) -> int:

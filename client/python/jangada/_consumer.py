@@ -6,7 +6,6 @@ that fails stays due, and no record is returned before it has succeeded.
 """
 
 import asyncio
-import contextvars
 import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -23,21 +22,10 @@ from ._nodes import PAUSE_SECONDS, Nodes
 from ._records import Record, TopicPartition
 from ._starts import Starts
 from ._topic_watch import TopicWatch
-from ._waiting import BLOCKING, TURN_SECONDS, Deadline, Job, Signal, Waiter, run
+from ._waiting import BLOCKING, JOBS_WITHIN, TURN_SECONDS, Deadline, Job, Signal, Waiter, run, start_job
 
 AUTO_COMMIT_SECONDS = 1.0
 LEAVE_SECONDS = 5.0
-
-# The jobs within which the present code runs: a close that a callback or a signal handler calls must not wait for them.
-_WITHIN: contextvars.ContextVar[tuple[Job, ...]] = contextvars.ContextVar("jobs", default=())
-
-
-def _start(waiter: Waiter, job: Job, work: Any) -> None:
-    token = _WITHIN.set((*_WITHIN.get(), job))
-    try:
-        waiter.start(job, work)
-    finally:
-        _WITHIN.reset(token)
 
 
 class Subscription:
@@ -50,7 +38,7 @@ class Subscription:
         self.closing = Job()
         self._nodes = nodes
         self._process = _fork.current()
-        self._polling = threading.Lock()
+        self._polling: Deadline | None = None  # of the poll that is under way
         self._poller: object = None
         self._polls = 0  # that have begun, and so have marked the records before them as done
         self._has_told_of_close = False
@@ -87,15 +75,22 @@ class Subscription:
             raise ValueError(f"max_records is at least 1, not {max_records!r}")
         if self._has_told_of_close:
             raise closed("consumer")
-        if not self._polling.acquire(blocking=False):
-            raise RuntimeError("a poll is under way already; give each thread or task a consumer of its own")
+        deadline = Deadline(timeout)
         try:
-            self._poller, self.has_polled = poller, True
-            return await self._poll(waiter, Deadline(timeout), max_records)
+            with self._lock:
+                if self._polling is not None:
+                    raise RuntimeError("a poll is under way already; give each thread or task a consumer of its own")
+                self._polling, self._poller, self.has_polled = deadline, poller, True
+                self._shortcut, self._shortcut_until = None, 0.0
+                if self._holding and not self.is_closed:
+                    self._holding.in_hand.clear()
+                self._polls += 1
+            return await self._poll(waiter, deadline, max_records)
         finally:
-            self._polling.release()
-            if member := self._member:
-                member.polled_at = time.monotonic()
+            if self._polling is deadline:
+                self._polling = None
+                if member := self._member:
+                    member.polled_at = time.monotonic()
 
     def poll_blocking(self, timeout: float | None, max_records: int) -> list[Record[Any, Any]]:
         """A signal handler, as that of Ctrl-C, may raise after the poll has taken records."""
@@ -104,6 +99,9 @@ class Subscription:
             return run(self.poll(BLOCKING, poller, timeout, max_records))
         except BaseException as error:
             if not isinstance(error, JangadaError) and self._polls != polls and self._poller is poller:
+                if job := self._following:  # it may not have begun, or not have said that it has ended
+                    self._following = None
+                    job.finish(error)
                 self._put_back()
             raise
 
@@ -150,11 +148,6 @@ class Subscription:
             yield record
 
     async def _poll(self, waiter: Waiter, deadline: Deadline, max_records: int) -> list[Record[Any, Any]]:
-        with self._lock:
-            self._shortcut, self._shortcut_until = None, 0.0
-            if self._holding and not self.is_closed:
-                self._holding.in_hand.clear()
-            self._polls += 1
         while True:
             if self._news.is_set:
                 self._news = Signal()
@@ -186,7 +179,7 @@ class Subscription:
                 job = self._following = Job()
         assert job
         if is_new:
-            _start(waiter, job, self._follow_group(waiter))
+            start_job(waiter, job, self._follow_group(waiter))
         if not job.done.is_set:
             await waiter.wait(job.done)
         self._following = None
@@ -459,10 +452,10 @@ class Subscription:
                 holding.positions.update(holding.in_hand)
             self._fetcher.stop()
         if was_closed:
-            if not {self.closing, self._following}.intersection(_WITHIN.get()):
+            if not {self.closing, self._following}.intersection(JOBS_WITHIN.get()):
                 await waiter.wait(self.closing.done, timeout)
             return
-        _start(waiter, self.closing, self._wind_up(waiter, timeout))
+        start_job(waiter, self.closing, self._wind_up(waiter, timeout))
         try:
             if not self.closing.done.is_set:
                 await waiter.wait(self.closing.done)
@@ -481,7 +474,7 @@ class Subscription:
         try:
             if self._watch:
                 self._watch.stop()
-            if (job := self._following) and job not in _WITHIN.get():
+            if (job := self._following) and job not in JOBS_WITHIN.get():
                 await waiter.wait(job.done, self._nodes.timeout if timeout is None else timeout)
             if holding := self._holding:
                 try:

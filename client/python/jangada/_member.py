@@ -105,7 +105,11 @@ class Member:
         self._warned_at = -math.inf
         self.process = _fork.current()
         _ALL.add(self)
-        start_thread("member", self._run)
+        try:
+            start_thread("member", self._run)
+        except BaseException:  # Ctrl-C: nobody has this member, so it must not hold partitions
+            self.cancel()
+            raise
 
     def is_sure_of(self, lease: Lease) -> bool:
         """False also after a whole session without an answer: others may read its partitions by now."""

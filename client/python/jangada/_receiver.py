@@ -4,7 +4,6 @@ One thread reads the stream, and gRPC's own asks `_requests` for what to write. 
 """
 
 import atexit
-import collections
 import contextlib
 import math
 import queue
@@ -16,7 +15,7 @@ from collections.abc import Callable, Iterator
 import grpc
 
 from . import _fork
-from ._claims import Claim, Claims, Delivery, Wire, name_of
+from ._claims import Claim, Claims, Delivery, Hold, Wire, name_of
 from ._errors import LOG, JangadaError, closed
 from ._node import Node
 from ._nodes import PAUSE_SECONDS, Nodes, StreamHandle
@@ -61,7 +60,7 @@ class Receiver:
         self._process = _fork.current()
         self._nodes = self._get_nodes()
         self._handle = StreamHandle()
-        self._dropped: collections.deque[Claim] = collections.deque()
+        self._running = threading.Lock()  # an interrupted poll and the next one may each start a thread
         self._news = Signal()
         self._lock = threading.RLock()  # guards all below
         self._claims = Claims(self._subscribe.queue, self._nodes.timeout)
@@ -75,7 +74,7 @@ class Receiver:
             raise _fork.forked("a worker that has polled, and each of its jobs,")
         self._process.check_may_connect()
 
-    async def take(self, waiter: Waiter, deadline: Deadline) -> tuple[Claim, Delivery] | None:
+    async def take(self, waiter: Waiter, deadline: Deadline, hold: Hold) -> tuple[Claim, Delivery] | None:
         """None: the time is over, or it is stopped."""
         while True:
             with self._lock:
@@ -87,11 +86,11 @@ class Receiver:
                 if self._error:
                     raise self._error.copy()
                 if not self._is_started:
-                    self._is_started = True
                     _ALL.add(self)
                     self._process.add_parting(self)
                     start_thread("worker", self._run)
-                if (taken := self._claims.take()) or deadline.has_passed():
+                    self._is_started = True
+                if (taken := self._claims.take(hold)) or deadline.has_passed():
                     return taken
             await waiter.wait(news, deadline.left())
 
@@ -126,12 +125,6 @@ class Receiver:
         LOG.warning("queue %s retries %s: %s", self._subscribe.queue, name_of(claim.place), why)
 
     # ---- for finalizers and signal handlers, which must not take the lock ----
-
-    def drop(self, claim: Claim) -> None:
-        """The program can no longer settle it."""
-        if _fork.current() is self._process:
-            self._dropped.append(claim)
-            self._wake()
 
     def stop(self) -> None:
         self.is_stopped = True
@@ -182,6 +175,8 @@ class Receiver:
     # ---- the streams ----
 
     def _run(self) -> None:
+        if not self._running.acquire(blocking=False):
+            return
         error = closed("worker")
         try:
             while not self._is_over():
@@ -269,8 +264,8 @@ class Receiver:
             self._news.set()
 
     def _retry_abandoned(self) -> None:
-        while self._dropped:
-            self.fail(self._dropped.popleft(), "the program has dropped its job unsettled")
+        while self._claims.dropped:
+            self.fail(self._claims.dropped.popitem()[0], "the program has dropped its job unsettled")
         if self._is_leaving and (jobs := self._claims.retry_seen()):
             LOG.warning("queue %s retries the jobs that were unsettled at the close: %d", self._subscribe.queue, jobs)
 

@@ -6,6 +6,7 @@ awaited; with the blocking one it never suspends, and `run` executes it like a f
 
 import asyncio
 import contextlib
+import contextvars
 import inspect
 import threading
 import time
@@ -172,6 +173,17 @@ class _Asyncio:
 
 BLOCKING: Waiter = _Blocking()
 ASYNCIO: Waiter = _Asyncio()
+
+# The jobs within which the present code runs: a close that a callback or a signal handler calls must not wait for them.
+JOBS_WITHIN: contextvars.ContextVar[tuple[Job, ...]] = contextvars.ContextVar("jobs", default=())
+
+
+def start_job(waiter: Waiter, job: Job, work: Coroutine[Any, Any, None]) -> None:
+    token = JOBS_WITHIN.set((*JOBS_WITHIN.get(), job))
+    try:
+        waiter.start(job, work)
+    finally:
+        JOBS_WITHIN.reset(token)
 
 
 def run[T](coroutine: Coroutine[Any, Any, T]) -> T:

@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Any, Self
 
 from ._base import MAX_SECONDS, BaseClient, _check_functions, _check_range
-from ._claims import Claim, Delivery, Wire
+from ._claims import Claim, Delivery, Hold, Wire
 from ._decoding import headers_of
 from ._errors import closed
 from ._queues import topic_names
@@ -28,14 +28,14 @@ def _delay_ms(delay: float | timedelta) -> int:
 class Job[Key = bytes, Value = bytes]:
     """One delivery of a record. Any thread or task may settle it, once; none of its methods waits."""
 
-    def __init__(self, record: Record[Key, Value], delivery_count: int, claim: Claim,
+    def __init__(self, record: Record[Key, Value], delivery_count: int, claim: Claim, hold: Hold,
                  worker: BaseWorker[Key, Value]) -> None:
         self.record = record
         self.topic, self.partition, self.offset = record.topic, record.partition, record.offset
         self.key, self.value = record.key, record.value
         self.headers, self.timestamp_ms = record.headers, record.timestamp_ms
         self.delivery_count = delivery_count  # 1: the first
-        self._claim = claim
+        self._claim, self._hold = claim, hold
         self._receiver = worker._receiver
         self._worker: object = worker  # keeps it open until the job is settled
 
@@ -44,10 +44,6 @@ class Job[Key = bytes, Value = bytes]:
 
     def __reduce__(self) -> str:
         raise TypeError("a job cannot be copied or pickled; pass its record, and settle the job in this process")
-
-    def __del__(self) -> None:
-        if self._claim.settlement is None:
-            self._receiver.drop(self._claim)
 
     @property
     def lost(self) -> bool:
@@ -131,17 +127,18 @@ class BaseWorker[Key = bytes, Value = bytes]:
             self._last = None
             self._receiver.fail(last[1], "the loop went on without ack, retry or reject")
         deadline = Deadline(timeout)
-        while taken := await self._receiver.take(waiter, deadline):
+        while taken := await self._receiver.take(waiter, deadline, hold := Hold()):
             claim, delivery = taken
             try:
-                job = Job(self._record_of(delivery), delivery.delivery_count, claim, self)
-            except BaseException as failure:
+                job = Job(self._record_of(delivery), delivery.delivery_count, claim, hold, self)
+            except Exception as failure:
                 self._receiver.fail(claim, f"it cannot be deserialized ({failure!r})")
-                if not isinstance(failure, Exception):
-                    raise
                 if deadline.has_passed():
                     break
                 continue
+            except BaseException as failure:
+                self._receiver.fail(claim, f"its poll was interrupted ({failure!r})")
+                raise
             if self._is_a_loop:
                 self._last = (poller, claim)
             return job
