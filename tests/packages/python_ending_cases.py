@@ -18,7 +18,7 @@ COUNT = 1000
 START_METHODS = ("fork", "spawn", "forkserver")
 # Records linger, and calls retry, for longer than the test waits. So only the end of the program can send them.
 PRELUDE = f"""
-import asyncio, atexit, concurrent.futures, gc, multiprocessing, os, sys, threading, time
+import asyncio, atexit, concurrent.futures, gc, multiprocessing, os, select, sys, threading, time
 import jangada
 
 TOPIC = os.environ["TOPIC"]
@@ -43,7 +43,9 @@ def send_too_much():
 def send_and_wait(timeout={10 * WAIT}):
     send("waiting", connect(timeout))
     print("sent", flush=True)
-    os.read(int(os.environ["GO_ON"]), 1)
+    # In steps: Python handles a signal that comes just before a system call only once that has returned.
+    while not select.select([int(os.environ["GO_ON"])], [], [], 0.1)[0]:
+        pass
 
 def in_child(method, target, *arguments):
     child = multiprocessing.get_context(method).Process(target=target, args=arguments)
