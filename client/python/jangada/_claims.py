@@ -4,7 +4,7 @@ The node's answers name a place in a topic, so a place has one claim at a time. 
 that the program still works on, and waits for the answer to one that is settled. No I/O; the receiver's lock guards
 all of it.
 
-Python runs a signal handler, which may raise, around calls. So `take` and `settle` change a claim without a call between.
+A signal handler may raise around any call, so `take` and `settle` change a claim with no call in between.
 """
 
 import functools
