@@ -20,7 +20,7 @@ static_assert(kMaxProduceBytesInFlight >= 4 * kMaxGrpcMessageBytes, "a few clien
 /// may wait in streams for room.
 inline constexpr size_t kMaxGrpcRequestBytesInFlight = 2 * kMaxProduceBytesInFlight;
 /// What gRPC holds of messages that have not arrived whole, and of its connections: each of the
-/// port's servers has half of it. Beyond, that one closes idle connections and then resets streams.
+/// port's servers has half of it, or what its calls need. Beyond, that one resets streams.
 inline constexpr size_t kMaxGrpcBufferedBytes = size_t{1} << 30;
 /// Calls and streams under way; an address has half of them. Beyond: kThrottled.
 inline constexpr size_t kMaxGrpcCalls = 65'536;

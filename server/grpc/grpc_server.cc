@@ -78,6 +78,14 @@ size_t BufferBytes(const GrpcServerOptions& options) {
                     kFewestMessages * options.max_message_bytes, enough);
 }
 
+/// gRPC counts its calls in the buffers too. An address must reach its limit on calls before it
+/// fills them, or the other addresses of its server would be refused with it.
+size_t QuotaBytes(const GrpcServerOptions& options) {
+  constexpr size_t kRoomForCall = size_t{24} << 10;  // one takes 17 KiB in gRPC 1.83
+  return std::max(BufferBytes(options),
+                  options.max_calls / grpc_api::AddressShares::kParts * kRoomForCall);
+}
+
 /// An address's throttled streams may fill half of its server's buffers.
 size_t ParkingPlacesOfAddress(const GrpcServerOptions& options) {
   constexpr size_t kFewest = 4;
@@ -205,7 +213,7 @@ Status GrpcServer::Start(const std::string& address) {
   TRY(OpenAt(address, &impl_->front));
   for (size_t i = 0; i < kServers; ++i) {
     grpc::ResourceQuota buffers;  // twins share them
-    buffers.Resize(BufferBytes(impl_->shared.options));
+    buffers.Resize(QuotaBytes(impl_->shared.options));
     TRY(impl_->AddServer(buffers, Windows::kWide));
     TRY(impl_->AddServer(buffers, Windows::kNarrow));
   }

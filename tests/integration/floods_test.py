@@ -242,6 +242,9 @@ class FloodsTest(unittest.TestCase):
             calls = [consume(field(1, field(1, b"events"))) for _ in range(4196)]  # an address may have 4,096
             wait_until(lambda: "refused gRPC calls" in self.node.log.read_text(), PATIENCE, "the first refusal")
             self.assertIn("serves too many calls of this address", status())
+            for other in range(2, 6):  # one of them shares its receive buffers
+                fetch = self.bare_call(LOG + "Fetch", f"127.0.0.{other}")
+                self.assertIn(b"record", fetch.finish(framed(field(1, b"events"))))
             for call in calls:
                 call.cancel()
         wait_until(lambda: "refused gRPC calls" in status(), PATIENCE, "status to name the refusals", 0.5)
