@@ -400,3 +400,19 @@ class ClosedNodeTest(WorkerCase):
         wait_until(lambda: worker._receiver._stream not in (stream, None), WAIT, "a stream with a new token")
         job.ack().result(WAIT)
         self.refused("PERMISSION_DENIED", Worker(client, "others", "jobs").poll)
+
+    def test_a_waiting_worker_gets_no_record_that_is_written_after_its_user_was_deleted(self) -> None:
+        cluster = self.enterContext(ClosedCluster(nodes=1, settings=SMALL))
+        cluster.run("topic", "create", "jobs")
+        for name in ("alice", "bob", "carol"):  # the node's check of each second may come in between
+            user = cluster.user(name)
+            cluster.allow(user, "--consumer", "--topic", "jobs", "--group", name)
+            client = self.enterContext(Client(cluster.addresses(), tls_ca=cluster.ca_file, user=name,
+                                              password_file=user.password_file))
+            cluster.run("queue", "create", name, "jobs", "--from", "end")
+            worker = Worker(client, name, "jobs")
+            cluster.run("produce", "jobs", "--value", "before")
+            self.take(worker, b"before").ack().result(WAIT)
+            cluster.run("user", "delete", name, "--yes")
+            cluster.run("produce", "jobs", "--value", "after")
+            self.assertRaises(JangadaError, worker.poll, WAIT)

@@ -243,9 +243,13 @@ void QueueStreamCall::Advance() {
   FinishIfOver();
 }
 
-/// A deny holds at once, also for records that are locked already.
+/// A deny or a deleted user holds at once, also for records that are locked already.
 void QueueStreamCall::WithholdDenied() {
   if (is_writing_ || worker_context_->outbox.deliveries_size() == 0) return;
+  // The worker keeps its jobs, since it may come back with a new token.
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) {
+    return Leave(known, std::nullopt);
+  }
   const Status allowed = admission_.Authorize(subscription_);
   if (allowed.ok()) return;
   worker_context_->outbox.clear_deliveries();
