@@ -81,7 +81,7 @@ class EitherWay:
         self.assertEqual(self.take(consumer.stdout, 2), [3, 4])
         self.assertEqual((consumer.wait(PATIENCE), self.done()), (0, 5))
 
-    def test_a_slow_reader_is_given_no_more_than_it_takes_before_a_signal_or_a_rebalance_stops_waiting(self) -> None:
+    def test_a_slow_reader_is_given_no_more_than_it_takes_in_a_second(self) -> None:
         self.fill(1000)
         consumer = self.start("--follow")
         self.take(consumer.stdout, 3)
@@ -103,6 +103,16 @@ class EitherWay:
         self.take(consumer.stdout, 3)
         consumer.terminate()
         self.assertEqual((consumer.wait(PATIENCE), self.done()), (0, 3))
+
+    def test_a_signal_waits_for_a_reader_that_has_become_slow(self) -> None:
+        self.fill(150)
+        consumer = self.start("--follow")
+        taken = self.take(consumer.stdout, 120)
+        consumer.terminate()
+        while line := consumer.stdout.readline():
+            taken.append(int(line))
+            time.sleep(0.15)  # its work, which adds up to more than the wait for a reader that takes nothing
+        self.assertEqual((consumer.wait(PATIENCE), sorted(taken + self.rest())), (0, list(range(150))))
 
     def test_a_signal_that_ends_the_reader_too_loses_nothing(self) -> None:
         self.fill(3)

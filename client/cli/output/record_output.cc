@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <ctime>
+#include <utility>
 
 #include "client/cli/stop_signal.h"
 
@@ -17,7 +18,7 @@ namespace {
 
 constexpr int64_t kShortestPauseUs = 100;
 constexpr int64_t kLongestPauseUs = 50'000;
-/// How long a signal or a rebalance waits for the reader to take the rest.
+/// How long a rebalance waits for the reader to take the rest, and a signal for it to take any.
 constexpr int64_t kTakeRestUs = 3'000'000;
 constexpr int64_t kPacePeriodUs = 1'000'000;
 static_assert(2 * kPacePeriodUs < kTakeRestUs, "a steady reader takes the rest in time");
@@ -124,8 +125,9 @@ void RecordOutput::AwaitAllTaken() {
   for (Refresh(); !is_all_taken() && !is_reader_gone_ && NowUs() < give_up_us; Refresh()) Pause();
 }
 
+/// What is in a pipe cannot be taken back: a reader that goes on would do those records again.
 void RecordOutput::EndInputEarly() {
-  AwaitAllTaken();
+  for (int64_t before = -1; std::exchange(before, taken_) != taken_;) AwaitAllTaken();
   if (!is_all_taken() || is_all_done()) return;
   if (AwaitHangup(StopSignal::caught() != 0 ? kReaderEndsUs : 0) == 0) EndInput();
 }

@@ -40,10 +40,10 @@ class RecordOutput {
 
   /// No record follows, so all that the reader has taken is done.
   void EndInput() { done_ = taken_; }
-  /// The same after a signal or an error, but only if the reader takes the rest within a few
-  /// seconds and is still there.
+  /// The same after a signal or an error, but only if the reader takes the rest without a pause
+  /// of seconds, and is still there.
   void EndInputEarly();
-  /// Gives the reader those seconds before a rebalance. Its last record stays undone, since it may
+  /// Gives the reader some seconds before a rebalance. Its last record stays undone, since it may
   /// still be working on it.
   void AwaitAllTaken();
 
