@@ -6,6 +6,7 @@ import contextlib
 import inspect
 import itertools
 import os
+import signal
 import socket
 import sys
 import threading
@@ -145,23 +146,24 @@ async def _cancelled(coroutine: Any, at: int, is_late: bool) -> Any:
     return await steps()
 
 
-def interrupted(step: Callable[[], Any], place: int, first_function: str) -> bool:
-    """Runs `step`, and raises KeyboardInterrupt at one of the places in the package where Python runs signal handlers.
+def interrupted(step: Callable[[], Any], place: int, first_function: str, folders: tuple[str, ...] = ()) -> bool:
+    """Runs `step`, and the handler of SIGINT at one of the places in the package or `folders` where Python may run it.
 
     They count from the start of `first_function`. False: the step has ended before that place.
     """
-    package, left = os.path.dirname(jangada.__file__), None
+    folders, left = (os.path.dirname(jangada.__file__), *folders), None
 
     def watch(frame: Any, event: str, function: Any) -> None:
         nonlocal left
         if event == "c_return" and function.__name__ == "__enter__":  # Python runs no handler before the block begins
             return
-        if event in ("call", "c_return") and frame.f_code.co_filename.startswith(package):
+        if event in ("call", "c_return") and frame.f_code.co_filename.startswith(folders):
             if left is None and frame.f_code.co_name == first_function:
                 left = place
-            if left is not None and (left := left - 1) < 0:
-                raise KeyboardInterrupt
+            if left is not None and (left := left - 1) == -1:
+                signal.getsignal(signal.SIGINT)(signal.SIGINT, frame)
 
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     sys.setprofile(watch)
     try:
         step()

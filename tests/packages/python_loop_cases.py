@@ -206,6 +206,27 @@ class InterruptTest(ShortcutCase):
                 self.assertEqual(consumer.poll(WAIT, 1)[0].offset, 0)
         self.assertGreater(place, 20)
 
+    def test_an_interrupted_call_leaves_the_client_to_other_threads(self) -> None:
+        call = functools.partial(self.client.committed, self.topic, self.topic)
+        for place in itertools.count():
+            if not interrupted(call, place, "committed", (threading.__file__,)):
+                break
+            self.threads.submit(call).result(WAIT)
+        self.assertGreater(place, 30)
+
+    def test_an_interrupted_release_does_not_hold_up_the_group(self) -> None:
+        for place in range(4):
+            group = f"{self.topic}-{place}"
+            with Consumer(self.client, group, self.topic) as first, Consumer(self.client, group, self.topic) as second:
+                first.poll(WAIT)
+                while not interrupted(functools.partial(first.poll, 0.02), place, "release"):
+                    second.poll(0)
+                deadline = time.monotonic() + WAIT
+                while not (first.assignment() and second.assignment()):
+                    self.assertLess(time.monotonic(), deadline, f"after an interrupt at place {place}")
+                    first.poll(0.01)
+                    second.poll(0.01)
+
     def test_an_interrupted_loop_neither_skips_nor_repeats_a_record(self) -> None:
         with self.consumer() as consumer:
             for place in itertools.count():

@@ -13,6 +13,7 @@ import grpc
 
 from . import _fork, _green_threads
 from ._errors import closed
+from ._interrupts import shielded
 from ._tls import Tls
 from ._waiting import start_thread
 
@@ -158,7 +159,7 @@ class Connection:
                 self._waiting -= 1
 
     def call[T](self, call: Callable[[grpc.Channel], T]) -> T:
-        return self._await(lambda: self._invoke(self._process.calls, call))
+        return self._await(lambda: shielded(lambda: self._invoke(self._process.calls, call), may_wait=True))
 
     def stream(self, begin: Callable[[grpc.Channel], Any]) -> _Stream:
         if self.is_inherited:
@@ -172,7 +173,7 @@ class Connection:
                 open_streams.discard(token)
             return call
 
-        return _Stream(self, self._invoke(self._process.streams, begin_and_count))
+        return _Stream(self, shielded(lambda: self._invoke(self._process.streams, begin_and_count)))
 
     def read(self, call: Any) -> Any:
         def answer() -> Any:
@@ -197,7 +198,7 @@ class _Stream:
         if self._connection.is_inherited:
             _fork.keep(self._call)
         else:
-            self._call.cancel()
+            shielded(self._call.cancel)
 
 
 class _StubChannel:

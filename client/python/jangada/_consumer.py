@@ -6,6 +6,7 @@ that fails stays due, and no record is returned before it has succeeded.
 """
 
 import asyncio
+import functools
 import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -16,6 +17,7 @@ from ._errors import LOG, JangadaError, closed
 from ._fetcher import Fetcher
 from ._group_reading import committed_offsets, fix_ends
 from ._holding import GroupOptions, Holding, Listener, Progress, not_assigned
+from ._interrupts import shielded
 from ._lag import lag_behind
 from ._member import Commit, Lease, Member, Request
 from ._nodes import PAUSE_SECONDS, Nodes
@@ -210,7 +212,7 @@ class Subscription:
     async def _follow_group(self, waiter: Waiter) -> None:
         if (holding := self._holding) and (holding.lease.is_revoked or holding.lease.is_lost):
             await self._hand_over(waiter, holding, list(holding.lease.partitions))
-            self._release(holding)
+            shielded(functools.partial(self._release, holding))  # the whole group waits for it
         is_new = not self._holding and await self._take_lease(waiter)
         if (holding := self._holding) is None or self.is_closed:
             return
@@ -255,7 +257,7 @@ class Subscription:
         if revoking:
             if going := [where for where in lease.partitions if where in revoking]:
                 await self._hand_over(waiter, holding, going)
-            holding.member.release_some(lease, revoking)
+            shielded(lambda: holding.member.release_some(lease, revoking))
         if coming := sorted(wanted.difference(lease.partitions)):
             await self._fix_ends(waiter, holding, coming)
             with self._lock:
