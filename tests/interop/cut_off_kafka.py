@@ -52,10 +52,12 @@ class CuttableKafka(rival_kafka.Kafka):
         return {"bootstrap.servers": ",".join(f"127.0.0.1:{self.ports[node - 1]}" for node in nodes), "log_level": 0}
 
     def leaders_named_by(self, node: int) -> set[int]:
-        """A new client asks the address that it was given."""
+        """librdkafka asks any broker that it knows, so new clients ask until that one has answered."""
         with contextlib.suppress(KafkaException, KeyError):
-            topic = AdminClient(self.client(node)).list_topics(timeout=PATIENCE).topics[TOPIC]
-            return {one.leader for one in topic.partitions.values()}
+            for _ in range(100):
+                answer = AdminClient(self.client(node)).list_topics(timeout=PATIENCE)
+                if answer.orig_broker_id == node:
+                    return {one.leader for one in answer.topics[TOPIC].partitions.values()}
         return {-1}
 
 
