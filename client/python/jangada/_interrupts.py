@@ -30,7 +30,7 @@ def shielded[T](work: Callable[[], T], may_wait: bool = False) -> T:
         signal.signal(signal.SIGINT, put_off)
         return work()
     finally:
-        may_wait = False
+        may_wait = False  # so that no interrupt keeps the default handler from being restored
         if signal.getsignal(signal.SIGINT) is put_off:
             signal.signal(signal.SIGINT, signal.default_int_handler)
         if is_pending:
