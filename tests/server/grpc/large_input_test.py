@@ -11,7 +11,7 @@ from tests.fixture.bare_call import FRAME_BYTES, BareCall
 from tests.fixture.closed_cluster import ClosedCluster, Identity
 
 MIB = 1 << 20
-QUOTA = 256 * MIB  # of one address, where requests are small
+QUOTA = 768 * MIB  # of one address, on a node of 8 GiB or more
 
 
 class LargeInputTest(unittest.TestCase):
