@@ -19,7 +19,7 @@ from tests.docs.shown_commands import ROOT
 from tests.fixture.local_cluster import BIN, free_offset
 
 PATIENCE = 90  # seconds; only a failure takes so long
-INSTALLATION = "python3 -m venv build/python && build/python/bin/pip install ."  # readme_test runs it
+INSTALLATION = "python3.15 -m venv build/python && build/python/bin/pip install ."  # readme_test runs it
 # A block of code, with the text since the block before it.
 BLOCK = re.compile(r"(?ms)(.*?)^```(\w+)\n(.*?)^```$")
 # These only look, and may show the state of a moment ago. A busy machine adds notices to them.
