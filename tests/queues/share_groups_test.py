@@ -179,6 +179,23 @@ class ShareGroupsTest(unittest.TestCase):
         [record] = self.work(self.worker("revoked"), bool)
         self.assertEqual((record.value(), record.delivery_count()), (b"after", 1))
 
+    def test_a_fetch_that_waits_uses_up_no_delivery_after_its_user_was_deleted(self):
+        self.prepare("gone")
+        carol = self.cluster.user("carol")
+        self.cluster.allow(carol, "--consumer", "--topic", "gone", "--group", "gone")
+        producer = Producer(self.options())  # it writes before the node's check of each second closes the connection
+        producer.produce("gone", "before")
+        worker = self.worker("gone", carol, fetch_wait_max_ms=30_000)
+        self.work(worker, bool)
+        self.assertFalse(list(worker.poll(0.5)))  # its fetch now waits at the leader
+        self.cluster.run("user", "delete", "carol", "--yes")
+        wait_until(lambda: not any("carol" in self.cluster.run("user", "list", node=node)
+                                   for node in self.cluster.members), PATIENCE, "all nodes to know of it")
+        producer.produce("gone", "after")
+        self.assertEqual(producer.flush(PATIENCE), 0)
+        [record] = self.work(self.worker("gone"), bool)
+        self.assertEqual((record.value(), record.delivery_count()), (b"after", 1))
+
     def test_a_name_that_no_topic_can_have_gets_no_partitions_and_ends_no_worker(self):
         self.prepare("possible")
         self.produce("possible", [1])

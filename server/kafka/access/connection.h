@@ -66,6 +66,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// The client logged in with a password that is no longer its user's. While no user or ACL
   /// changes, this only compares two numbers.
   bool IsRevoked();
+  /// Null unless it logged in with a password.
+  const std::shared_ptr<const security::SaslExchange>& password_login() const {
+    return password_login_;
+  }
 
   /// Only ApiVersions and SASL are served until it has.
   bool must_log_in() const;

@@ -19,7 +19,11 @@ constexpr int32_t kGroupOperations = 0b1'0100'1000;  // read, delete, describe
 }  // namespace
 
 Gate::Gate(HandlerContext& shared, const Connection& connection, int16_t key, const Needs& needs)
-    : security_(shared.options.security), caller_(connection.caller()), key_(key), needs_(needs) {}
+    : security_(shared.options.security),
+      caller_(connection.caller()),
+      password_login_(connection.password_login()),
+      key_(key),
+      needs_(needs) {}
 
 Operation Gate::NeededOn(Type type) const {
   Needs::Operation needed;
@@ -50,6 +54,10 @@ bool Gate::Check(Resource resource) {
 bool Gate::AllowsAnyTopic() const {
   return security_ == nullptr ||
          security_->AllowsAny(*caller_, NeededOn(Type::kTopic), Type::kTopic);
+}
+
+bool Gate::IsRevoked() const {
+  return password_login_ != nullptr && !security_->IsStillValid(*password_login_);
 }
 
 int32_t Gate::OperationsOn(Resource resource) const {

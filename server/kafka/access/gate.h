@@ -9,6 +9,10 @@
 #include "server/kafka/api_access.h"
 #include "server/security/caller.h"
 
+namespace jangada::server::security {
+class SaslExchange;
+}
+
 namespace jangada::server::kafka {
 
 class Gate {
@@ -30,6 +34,8 @@ class Gate {
   /// The same check, for an element of a list.
   bool Shows(security::Resource resource) const;
   bool AllowsAnyTopic() const;
+  /// As Connection::IsRevoked, for a request that has waited.
+  bool IsRevoked() const;
   /// Whatever the row says.
   bool May(security::Operation operation, security::Resource resource) const;
   /// For the fields "authorized operations".
@@ -46,6 +52,7 @@ class Gate {
 
   security::Security* security_;
   std::shared_ptr<const security::Caller> caller_;
+  std::shared_ptr<const security::SaslExchange> password_login_;
   int16_t key_;
   Needs needs_;
   int refusals_ = 0;

@@ -169,9 +169,10 @@ std::vector<ShareExchange::Source> ShareExchange::Sources() {
 }
 
 void ShareExchange::OnFetched(const Source& source, Result<AcquiredRecords> acquired) {
-  // A right may have been taken away while the fetch waited. The next request gets the refusal.
-  if (acquired.ok() && !(gate_.Shows(security::Resource::Group(step_.key.group)) &&
-                         gate_.Shows(security::Resource::Topic(source.where.topic)))) {
+  // The login or a right may have ended while the fetch waited. The next request gets the refusal.
+  if (acquired.ok() &&
+      (gate_.IsRevoked() || !gate_.Shows(security::Resource::Group(step_.key.group)) ||
+       !gate_.Shows(security::Resource::Topic(source.where.topic)))) {
     AcknowledgeRecords unseen{WorkerAt(source.where)};
     for (const AcquiredRange& range : acquired->ranges) {
       unseen.acknowledgements.push_back({range.offsets, AcknowledgeType::kReturn});
