@@ -236,6 +236,32 @@ class InterruptTest(ShortcutCase):
                 consumer.seek(self.here, 0)
         self.assertGreater(place, 3)
 
+    def test_an_interrupted_close_holds_up_no_other_close(self) -> None:
+        for place in itertools.count():
+            consumer = Consumer(self.client, f"{self.topic}-{place}", self.topic)
+            consumer.poll(WAIT)
+            if not interrupted(consumer.close, place, "_close"):
+                break
+            self.threads.submit(consumer.close).result(WAIT)
+        self.assertGreater(place, 30)
+
+    def test_an_interrupted_transaction_neither_skips_a_record_nor_stays_open(self) -> None:
+        self.client.create_topic("copies")
+        producer = self.enterContext(Producer(self.client, transactional_id=self.topic))
+        consumer = self.enterContext(self.consumer(auto_commit=False))
+
+        def copy() -> None:
+            with producer.transaction(consumer):
+                producer.send("copies", str(consumer.poll(WAIT, 1)[0].offset), partition=0)
+
+        self.client.append_at(self.topic, 0, COUNT, [Message("")] * 10 * COUNT)
+        for place in itertools.count():
+            copy()
+            if not interrupted(copy, place, "transaction"):
+                break
+        self.assertGreater(place, 100)
+        self.assertEqual(self.values("copies"), [b"%d" % offset for offset in range(self.committed() or 0)])
+
 
 class TurnTest(LoopCase):
     """Each record takes longer than a turn, and the work never awaits anything."""

@@ -14,7 +14,7 @@ from ._nodes import StreamHandle
 from ._offsets import Isolation, Place
 from ._reading import OutOfRange, Reading, ReadOptions, Start, read_topic
 from ._records import Data, Headers, Message, Position, Record, TopicPartition
-from ._waiting import BLOCKING, run
+from ._waiting import BLOCKING, run, run_shielded
 
 
 def _outside_callbacks(close: Callable[[], None]) -> None:
@@ -40,13 +40,13 @@ class Client(BaseClient):
 
     def close(self, timeout: float | None = None) -> None:
         """Closes its producers, consumers and workers. Calls of other threads raise CLOSED; following consumes end."""
-        _outside_callbacks(lambda: run(self._close(BLOCKING, timeout)))
+        _outside_callbacks(lambda: run_shielded(self._close, timeout))
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        run(self._close(BLOCKING, None, is_failing=kind is not None, has_finished_work=kind is None))
+        run_shielded(self._close, None, is_failing=kind is not None, has_finished_work=kind is None)
 
     def whoami(self) -> _admin.Principal:
         """The principal that ACLs see: "User:alice". It is a str that also has the `groups` of a provider's token."""
@@ -161,14 +161,14 @@ class Consumer[Key = bytes, Value = bytes](BaseConsumer[Key, Value]):
 
     def close(self, timeout: float | None = None) -> None:
         """Leaves the group. `auto_commit` commits all but the last poll's records, which may be at work."""
-        run(self._close(BLOCKING, timeout))
+        run_shielded(self._close, timeout)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
         """Without an exception the last poll's records are done too."""
-        run(self._close(BLOCKING, None, has_finished_work=kind is None))
+        run_shielded(self._close, None, has_finished_work=kind is None)
 
 
 class Producer[SentKey = Data, SentValue = Data](BaseProducer[SentKey, SentValue]):
@@ -197,32 +197,36 @@ class Producer[SentKey = Data, SentValue = Data](BaseProducer[SentKey, SentValue
     @contextlib.contextmanager
     def transaction(self, consumer: Consumer[Any, Any] | None = None) -> Iterator[None]:
         """Commits at the end of the block, and aborts at an exception."""
-        self.begin_transaction(consumer)
         try:
-            yield
-        except BaseException:
+            self.begin_transaction(consumer)
+            try:
+                yield
+            except BaseException:
+                self.abort_transaction()
+                raise
+            self.commit_transaction()
+        except KeyboardInterrupt:  # it may come just after the begin, or just before the end
             self.abort_transaction()
             raise
-        self.commit_transaction()
 
     def begin_transaction(self, consumer: Consumer[Any, Any] | None = None) -> None:
         """The consumer's positions are committed with the transaction. If that fails, it reads the records again."""
-        run(self._begin(BLOCKING, consumer))
+        run_shielded(self._begin, consumer)
 
     def commit_transaction(self) -> None:
         """Whatever it raises, the transaction is over: aborted, unless the error says `maybe_done`."""
-        run(self._transactional().commit(BLOCKING))
+        run_shielded(self._transactional().commit)
 
     def abort_transaction(self) -> None:
         """Does nothing if none is open."""
-        run(self._transactional().abort(BLOCKING))
+        run_shielded(self._transactional().abort)
 
     def close(self, timeout: float | None = None) -> None:
         """Flushes, and aborts an open transaction. Records that are under way after `timeout` fail with CLOSED."""
-        _outside_callbacks(lambda: run(self._close(BLOCKING, timeout)))
+        _outside_callbacks(lambda: run_shielded(self._close, timeout))
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        run(self._close(BLOCKING, None, is_failing=kind is not None))
+        run_shielded(self._close, None, is_failing=kind is not None)

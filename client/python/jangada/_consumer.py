@@ -452,7 +452,6 @@ class Subscription:
             if (holding := self._holding) and not was_closed and holding.in_hand and not (
                     has_finished_work and (waiter.caller() is self._poller or waiter.has_succeeded(self._poller))):
                 holding.positions.update(holding.in_hand)
-            self._fetcher.stop()
         if was_closed:
             if not {self.closing, self._following}.intersection(JOBS_WITHIN.get()):
                 await waiter.wait(self.closing.done, timeout)
@@ -474,6 +473,7 @@ class Subscription:
     async def _wind_up(self, waiter: Waiter, timeout: float | None) -> None:
         deadline = Deadline(timeout)
         try:
+            self._stop_reading()
             if self._watch:
                 self._watch.stop()
             if (job := self._following) and job not in JOBS_WITHIN.get():

@@ -1,7 +1,7 @@
-"""Puts Ctrl-C off for the moments in which its exception would do lasting harm.
+"""Puts the handler of Ctrl-C off for the moments in which its exception would do lasting harm.
 
 Raised within the `with` of a threading.Condition, it can leave that locked. gRPC's channels have such conditions, and
-all their calls would hang. A program's own handler of SIGINT is left alone.
+all their calls would hang. It can also leave a close or a transaction half done.
 """
 
 import signal
@@ -9,29 +9,60 @@ import threading
 from collections.abc import Callable
 from types import FrameType
 
+type _Handler = Callable[[int, FrameType | None], object]
+
+
+class _Shield:
+    """Stands in for the handler of SIGINT. It puts off one signal at a time."""
+
+    def __init__(self, handler: _Handler, may_wait: bool) -> None:
+        self.handler = handler
+        self.may_wait = may_wait
+        self._pending: FrameType | None = None
+
+    def __call__(self, number: int, frame: FrameType | None) -> None:
+        self.run_pending()
+        if frame is None or (self.may_wait and frame.f_globals is not vars(threading)):
+            self.handler(number, frame)
+        else:
+            self._pending = frame
+
+    def run_pending(self) -> None:
+        if frame := self._pending:
+            self._pending = None
+            self.handler(signal.SIGINT, frame)
+
+
+def _handler() -> _Handler | None:
+    """None where SIGINT runs no Python code in this thread."""
+    if threading.current_thread() is not threading.main_thread():
+        return None
+    return handler if callable(handler := signal.getsignal(signal.SIGINT)) else None
+
 
 def shielded[T](work: Callable[[], T], may_wait: bool = False) -> T:
-    """Raises the KeyboardInterrupt after `work`. If that `may_wait`, only one that comes within `threading`.
-
-    A second one is never put off.
-    """
-    if (threading.current_thread() is not threading.main_thread()
-            or signal.getsignal(signal.SIGINT) is not signal.default_int_handler):
+    """Runs the handler after `work`. If that `may_wait`, only for a signal that comes within `threading`."""
+    if (handler := _handler()) is None or isinstance(handler, _Shield):
         return work()
-    is_pending = False
-
-    def put_off(_: int, frame: FrameType | None) -> None:
-        nonlocal is_pending
-        if is_pending or (may_wait and frame and frame.f_globals is not vars(threading)):
-            raise KeyboardInterrupt
-        is_pending = True
-
+    shield = _Shield(handler, may_wait)
     try:
-        signal.signal(signal.SIGINT, put_off)
+        signal.signal(signal.SIGINT, shield)
         return work()
     finally:
-        may_wait = False  # so that no interrupt keeps the default handler from being restored
-        if signal.getsignal(signal.SIGINT) is put_off:
-            signal.signal(signal.SIGINT, signal.default_int_handler)
-        if is_pending:
-            raise KeyboardInterrupt
+        shield.may_wait = False  # so that no interrupt keeps the handler from being restored
+        if signal.getsignal(signal.SIGINT) is shield:
+            signal.signal(signal.SIGINT, handler)
+        shield.run_pending()
+
+
+def exposed[T](work: Callable[[], T]) -> T:
+    """Lifts the shield for a part that may take long. What was put off runs before it."""
+    if not isinstance(shield := _handler(), _Shield):
+        return work()
+    try:
+        signal.signal(signal.SIGINT, shield.handler)
+        shield.run_pending()
+        return work()
+    finally:
+        if signal.getsignal(signal.SIGINT) is shield.handler:
+            signal.signal(signal.SIGINT, shield)

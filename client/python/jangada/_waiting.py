@@ -11,9 +11,10 @@ import inspect
 import threading
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, Protocol
+from typing import Any, Concatenate, Protocol
 
 from ._errors import LOG
+from ._interrupts import exposed, shielded
 
 TURN_SECONDS = 0.002  # for so long a loop over records that are there already keeps asyncio's other tasks waiting
 
@@ -112,6 +113,19 @@ class _Blocking:
         return False  # a thread does not tell how it ended
 
 
+class _Exposing(_Blocking):
+    """Within `shielded`, it lets Ctrl-C through where asyncio could cancel a task."""
+
+    async def wait(self, signal: Signal, seconds: float | None = None) -> None:
+        exposed(lambda: run(BLOCKING.wait(signal, seconds)))
+
+    async def call[T](self, blocking: Callable[[], T]) -> T:
+        return exposed(blocking)
+
+    async def notify[T](self, callback: Callable[[T], object], argument: T) -> None:
+        exposed(lambda: run(BLOCKING.notify(callback, argument)))
+
+
 class _Asyncio:
     async def wait(self, signal: Signal, seconds: float | None = None) -> None:
         loop = asyncio.get_running_loop()
@@ -194,6 +208,12 @@ def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
         result: T = end.value
         return result
     raise AssertionError("a blocking call was suspended")
+
+
+def run_shielded[**P](work: Callable[Concatenate[Waiter, P], Coroutine[Any, Any, None]], *args: P.args,
+                      **kwargs: P.kwargs) -> None:
+    """Like `run`, but Ctrl-C interrupts it only where it waits. That costs too much to do it for each record."""
+    shielded(lambda: run(work(_Exposing(), *args, **kwargs)))
 
 
 class Deadline:

@@ -13,7 +13,7 @@ from ._queues import topic_names
 from ._receiver import Receiver, Request
 from ._records import Record, new_records
 from ._settlement import Settlement
-from ._waiting import BLOCKING, Deadline, Waiter, run
+from ._waiting import BLOCKING, Deadline, Waiter, run, run_shielded
 
 MAX_IN_FLIGHT = 10_000
 MAX_DELAY_SECONDS = 365 * 86_400
@@ -174,7 +174,7 @@ class Worker[Key = bytes, Value = bytes](BaseWorker[Key, Value]):
 
     def close(self, timeout: float | None = None) -> None:
         """Waits for the answers to its settlements. Unsettled jobs are retried; unseen records cost no delivery."""
-        run(self._receiver._close(BLOCKING, timeout))
+        run_shielded(self._receiver._close, timeout)
 
     def __enter__(self) -> Self:
         return self

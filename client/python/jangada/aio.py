@@ -11,7 +11,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, 
 from typing import Any, Self
 
 from . import _admin, _fork, _queues
-from ._base import BaseClient, BaseConsumer, BaseProducer
+from ._base import GRACE_SECONDS, BaseClient, BaseConsumer, BaseProducer
 from ._conditional import AppendOutcome
 from ._delivery import AsyncDelivery as Delivery
 from ._errors import JangadaError
@@ -43,7 +43,9 @@ class Client(BaseClient):
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        await self._close(ASYNCIO, None, is_failing=kind is not None, has_finished_work=kind is None)
+        """Only a second Ctrl-C raises KeyboardInterrupt in asyncio, and it may have cut a close short."""
+        await self._close(ASYNCIO, GRACE_SECONDS if kind is KeyboardInterrupt else None, is_failing=kind is not None,
+                          has_finished_work=kind is None)
 
     async def whoami(self) -> _admin.Principal:
         return await _in_thread(_admin.whoami, self._nodes)
