@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <utility>
 #include <vector>
 
-#include "base/latch.h"
 #include "jangada/v1/group.grpc.pb.h"
 #include "server/grpc/call/arguments.h"
+#include "server/grpc/forwarding/coordinator_survey.h"
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_convert.h"
 #include "server/grpc/groups/group_errors.h"
@@ -22,21 +21,9 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-/// How long a node that is asked for its groups, or for a partition's end, may take.
+/// How long a node that is asked for a partition's end may take.
 constexpr int64_t kPartUs = 3'000'000;
 static_assert(kStableOffsetsWaitUs < kForwardTryUs, "a node that forwards learns why it waits");
-
-/// The answers of all nodes, put together.
-struct Listing {
-  std::mutex mutex;
-  v1::ListGroupsResponse* response;  // under mutex, until all have answered
-
-  void Add(NodeId node, const Result<v1::ListGroupsResponse>& part) {
-    const std::lock_guard lock(mutex);
-    if (!part.ok()) return response->add_unanswered_node_ids(node.value());
-    for (const auto& group : part->groups()) *response->add_groups() = group;
-  }
-};
 
 void ListHere(UnaryCall* call, Callback<Result<v1::ListGroupsResponse>> done) {
   ServiceContext& shared = call->shared();
@@ -57,14 +44,6 @@ void ListHere(UnaryCall* call, Callback<Result<v1::ListGroupsResponse>> done) {
     done(std::move(response));
   };
   shared.broker.groups().List(call->ContinueWith<GroupList>(std::move(convert)));
-}
-
-void ListAt(UnaryCall* call, const CallScope& scope, NodeId node,
-            Callback<Result<v1::ListGroupsResponse>> done) {
-  if (node == call->broker().self()) return ListHere(call, std::move(done));
-  call->forwarding().ListGroupsAt(
-      node, scope.WithDeadline(AfterNow(kPartUs)),
-      call->ContinueWith<Result<v1::ListGroupsResponse>>(std::move(done)));
 }
 
 /// Answers `call` with what the group's coordinator says; `here` says it if that is this node.
@@ -266,25 +245,22 @@ void ServeFetchOffsets(UnaryCall* call, const v1::FetchOffsetsRequest* request,
 
 void ListAllGroups(UnaryCall* call, const CallScope& scope, v1::ListGroupsResponse* response,
                    Callback<> done) {
-  const ClusterMetadataPtr metadata = call->broker().metadata();
-  auto listing = std::make_shared<Listing>();
-  listing->response = response;
-  auto latch = std::make_shared<Latch>(
-      static_cast<int>(metadata->nodes.size()), [response, done = std::move(done)]() mutable {
-        auto* groups = response->mutable_groups();
-        std::sort(groups->begin(), groups->end(),
-                  [](const auto& a, const auto& b) { return a.group() < b.group(); });
-        std::sort(response->mutable_unanswered_node_ids()->begin(),
-                  response->mutable_unanswered_node_ids()->end());
-        done();
-      });
-  for (const auto& [id, node] : metadata->nodes) {
-    ListAt(call, scope, id,
-           [listing, latch, node = id](const Result<v1::ListGroupsResponse>& part) {
-             listing->Add(node, part);
-             latch->Done();
-           });
-  }
+  using Survey = CoordinatorSurvey<v1::ListGroupsResponse>;
+  using Part = Result<v1::ListGroupsResponse>;
+  const auto ask = [call](NodeId node, const CallScope& its_scope, Callback<Part> answer) {
+    if (node == call->broker().self()) return ListHere(call, std::move(answer));
+    call->forwarding().ListGroupsAt(node, its_scope, call->ContinueWith<Part>(std::move(answer)));
+  };
+  auto merge = [response, done = std::move(done)](const Survey::Parts& parts) mutable {
+    auto* groups = response->mutable_groups();
+    for (const auto& [node, part] : parts) {
+      part ? groups->MergeFrom(part->groups()) : response->add_unanswered_node_ids(node.value());
+    }
+    std::sort(groups->begin(), groups->end(),
+              [](const auto& a, const auto& b) { return a.group() < b.group(); });
+    done();
+  };
+  std::make_shared<Survey>(call->broker(), kGroupsTopic, scope, ask)->Run(std::move(merge));
 }
 
 void AddGroupService(Router& router) {

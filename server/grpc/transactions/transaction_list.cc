@@ -1,30 +1,27 @@
 #include "server/grpc/transactions/transaction_list.h"
 
 #include <algorithm>
-#include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/latch.h"
 #include "server/broker/transaction_broker.h"
+#include "server/grpc/forwarding/coordinator_survey.h"
 #include "server/grpc/transactions/transaction_convert.h"
 
 namespace jangada::server::grpc_api {
 namespace {
 
 using TransactionListing = v1::ListTransactionsResponse;
+using TransactionSurvey = CoordinatorSurvey<TransactionListing>;
 
 constexpr int32_t kDefaultLimit = 1'000;
 constexpr int32_t kMaxLimit = 10'000;
 /// Below the 4 MiB that gRPC's clients take by default.
 constexpr size_t kMaxListingBytes = 3 << 20;
 constexpr size_t kMaxListedPartitions = 10;
-/// How long a node may take.
-constexpr int64_t kListPartUs = 3'000'000;
 
 bool ComesFirst(const v1::TransactionInfo* a, const v1::TransactionInfo* b) {
   if ((a->start_ms() < 0) != (b->start_ms() < 0)) return b->start_ms() < 0;
@@ -34,8 +31,7 @@ bool ComesFirst(const v1::TransactionInfo* a, const v1::TransactionInfo* b) {
 
 /// Moves the first of all `parts` into `out`; each id once, though two nodes may name it while its
 /// coordinator changes.
-void Merge(std::map<NodeId, std::optional<TransactionListing>>& parts, int32_t limit,
-           TransactionListing* out) {
+void Merge(TransactionSurvey::Parts& parts, int32_t limit, TransactionListing* out) {
   std::vector<v1::TransactionInfo*> all;
   for (auto& [node, part] : parts) {
     if (!part) {
@@ -83,39 +79,35 @@ void ServeListTransactions(UnaryCall* call, const v1::ListTransactionsRequest* r
                                                         ": it must be 0 (the default) to " +
                                                         std::to_string(kMaxLimit) + "."});
   }
-  ServiceContext& shared = call->shared();
+  using Part = Result<TransactionListing>;
   const int32_t limit = request->limit() == 0 ? kDefaultLimit : request->limit();
-  const bool is_alone = call->scope().local_only();
-  const CallScope scope = call->scope().WithDeadline(AfterNow(kListPartUs));
+  const auto answer = [call, limit, response](TransactionSurvey::Parts parts) {
+    for (auto& [node, part] : parts) {
+      if (part) call->Hide(&*part);
+    }
+    Merge(parts, limit, response);
+    call->Answer();
+  };
+  if (call->scope().local_only()) {
+    return ListHere(call, request->include_ended(), [call, answer](Part here) {
+      if (!here.ok()) return call->Fail(here.error());
+      TransactionSurvey::Parts parts;
+      parts.emplace(call->broker().self(), *std::move(here));
+      answer(std::move(parts));
+    });
+  }
   // The other nodes do not know what the caller may see, and that must not use its limit up.
   v1::ListTransactionsRequest passed_on = *request;
-  if (shared.gate.enforces_acls()) passed_on.set_limit(kMaxLimit);
-
-  std::set<NodeId> nodes = {shared.broker.self()};
-  if (const ClusterMetadataPtr metadata = shared.broker.metadata(); !is_alone) {
-    for (const auto& [id, node] : metadata->nodes) nodes.insert(id);
-  }
-  // Each answer is written to a place of its own, so there is no lock.
-  const auto parts = std::make_shared<std::map<NodeId, std::optional<TransactionListing>>>();
-  const auto latch =
-      std::make_shared<Latch>(static_cast<int>(nodes.size()), [call, parts, limit, response] {
-        Merge(*parts, limit, response);
-        call->Answer();
-      });
-  for (const NodeId node : nodes) {
-    auto take = [call, is_alone, latch,
-                 part = &(*parts)[node]](Result<TransactionListing> listing) {
-      if (!listing.ok() && is_alone) return call->Fail(listing.error());
-      if (listing.ok()) call->Hide(&part->emplace(*std::move(listing)));
-      latch->Done();
-    };
-    if (node == shared.broker.self()) {
-      ListHere(call, passed_on.include_ended(), take);
-    } else {
-      shared.forwarding.ListTransactionsAt(node, passed_on, scope,
-                                           call->ContinueWith<Result<TransactionListing>>(take));
+  if (call->shared().gate.enforces_acls()) passed_on.set_limit(kMaxLimit);
+  const auto ask = [call, passed_on](NodeId node, const CallScope& scope, Callback<Part> done) {
+    if (node == call->broker().self()) {
+      return ListHere(call, passed_on.include_ended(), std::move(done));
     }
-  }
+    call->forwarding().ListTransactionsAt(node, passed_on, scope,
+                                          call->ContinueWith<Part>(std::move(done)));
+  };
+  std::make_shared<TransactionSurvey>(call->broker(), kTransactionsTopic, call->scope(), ask)
+      ->Run(answer);
 }
 
 }  // namespace jangada::server::grpc_api

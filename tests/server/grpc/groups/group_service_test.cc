@@ -4,10 +4,12 @@
 
 #include <atomic>
 #include <chrono>
+#include <future>
 #include <thread>
 #include <utility>
 
 #include "server/groups/consumer_protocol.h"
+#include "server/grpc/forwarding/coordinator_survey.h"
 #include "server/grpc/groups/group_stream.h"
 #include "tests/server/grpc/service_fixture.h"
 
@@ -257,6 +259,36 @@ TEST_F(GroupServiceTest, GroupsOfAllNodesAreListedAndSilentNodesAreNamed) {
   EXPECT_EQ(response.groups(1).door(), v1::GROUP_DOOR_KAFKA);
   EXPECT_EQ(response.groups(1).coordinator_node_id(), 1);
   EXPECT_THAT(response.unanswered_node_ids(), ElementsAre(3));
+}
+
+TEST_F(GroupServiceTest, AListingWaitsForNodesThatAreTakingGroupsOver) {
+  one_.broker.fake_groups().list.answer.groups = {{"z", "consumer", GroupState::kStable}};
+  two_.broker.fake_groups().list.answer.groups = {{"a", "consumer", GroupState::kStable}};
+  one_.broker.fake_groups().list.answers = {{.error = GroupError::kLoading}};
+  two_.broker.fake_groups().list.answers = {{.error = GroupError::kLoading}};
+  v1::ListGroupsResponse response;
+  ASSERT_TRUE(one_.groups->ListGroups(Context().get(), {}, &response).ok());
+  EXPECT_EQ(response.groups_size(), 2);
+  EXPECT_THAT(response.unanswered_node_ids(), ElementsAre());
+}
+
+TEST_F(GroupServiceTest, AllNodesAreAskedAgainIfACoordinatorHasChangedButNotForADeadNode) {
+  using Survey = grpc_api::CoordinatorSurvey<int>;
+  one_.broker.SetDead(NodeId(3));
+  int rounds = 0;
+  const auto ask = [&](NodeId node, const grpc_api::CallScope&, Callback<Result<int>> answer) {
+    if (node == NodeId(1)) ++rounds;
+    one_.broker.SetKnownLeader({kGroupsTopic, 0}, KnownLeader{NodeId(1), 99});
+    node == NodeId(3) ? answer(Error{ErrorCode::kUnavailable, "dead"}) : answer(rounds);
+  };
+  const grpc_api::CallScope scope{.deadline = grpc_api::AfterNow(grpc_api::kUnboundedUs),
+                                  .cancellation = std::make_shared<CancellationToken>()};
+  const auto parts = std::make_shared<std::promise<Survey::Parts>>();
+  std::make_shared<Survey>(one_.broker, kGroupsTopic, scope, ask)->Run([parts](Survey::Parts all) {
+    parts->set_value(std::move(all));
+  });
+  EXPECT_EQ(parts->get_future().get(),
+            (Survey::Parts{{NodeId(1), 2}, {NodeId(2), 2}, {NodeId(3), std::nullopt}}));
 }
 
 TEST_F(GroupServiceTest, ADescribedGroupShowsWhoReadsWhatAndHowFarItIsBehind) {
