@@ -6,11 +6,12 @@ import os
 import time
 
 import grpc
+import jangada
 from confluent_kafka import Consumer, Producer, TopicPartition
 from jangada.v1 import log_pb2, log_pb2_grpc
 
 from tests.backup import raw_kafka
-from tests.backup.case import BucketCase
+from tests.backup.case import QUICK_CHUNKS, BucketCase, await_tiered, produce
 from tests.fixture.backups import PATIENCE, tiered
 from tests.fixture.local_cluster import wait_until
 
@@ -86,6 +87,28 @@ class DownloadsTest(BucketCase):
 
         self.bucket.write(key, sound)
         wait_until(lambda: fetch(0).batches, PATIENCE, "the records", 0.1)
+
+    def test_the_new_leader_of_an_ordered_queue_downloads_scattered_keys_side_by_side(self):
+        cluster, jobs = self.start(*QUICK_CHUNKS), 100
+        cluster.create(TOPIC, *tiered(100))
+        cluster.do("queue", "create", "workers", TOPIC, "--set=share.key.order.enable=true",
+                   "--set=share.retry.backoff.ms=3600000", "--set=share.retry.backoff.max.ms=3600000")
+        with jangada.Client(cluster.addresses()) as client:
+            with jangada.Producer(client) as producer:
+                for _ in range(jobs):
+                    producer.send(TOPIC, b"waits", key=b"stuck").result(PATIENCE)
+                    producer.send(TOPIC, os.urandom(20_000)).result(PATIENCE)
+            with jangada.Worker(client, "workers", TOPIC) as worker:
+                for _ in range(jobs + 1):
+                    job = worker.poll(PATIENCE)
+                    (job.retry() if job.key else job.ack()).result(PATIENCE)
+        await_tiered(cluster, TOPIC)
+        self.bucket.set_faults(delay_s=0.3, only=["get"])
+        cluster.restart(1)  # which empties its caches
+        produce(cluster, TOPIC, ["new"])
+        with jangada.Client(cluster.addresses()) as client, jangada.Worker(client, "workers", TOPIC) as worker:
+            self.assertEqual(worker.poll(PATIENCE).value, b"new")
+        self.assertGreater(self.bucket.counts()["most_under_way"], 12)
 
     def test_look_ups_download_no_more_than_their_quota_whichever_node_they_ask(self):
         quota, records = 200_000, 300

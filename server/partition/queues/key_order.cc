@@ -2,14 +2,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace jangada::server::queues {
-namespace {
-
-/// So many records join their lines in one turn, which keeps the turn short.
-constexpr int64_t kMostKeysOfRead = 10'000;
-
-}  // namespace
 
 KeyOrder::KeyOrder(QueueCore& core, SettleJournal& journal) : core_(core), journal_(journal) {
   unread_.Put({core_.table.start_offset(), core_.table.next()}, {});
@@ -123,13 +118,11 @@ void KeyOrder::ForgetEndedLocks() {
 // ---- reading the keys ----
 
 void KeyOrder::ReadLocks() {
-  const int64_t from = std::max(locks_read_until_, core_.partition.state().log_start_offset());
-  const Offsets::Run* first = unread_locks_.FirstFrom(from);
-  if (first == nullptr) return;
-  const auto choose = [this](OffsetRange covered) {
-    std::vector<OffsetRange> chosen;
-    for (const Offsets::Run& run : unread_locks_.Within(covered)) chosen.push_back(run.offsets);
-    return chosen;
+  const auto next_wanted = [this](int64_t offset) -> std::optional<int64_t> {
+    offset = std::max({offset, locks_read_until_, core_.partition.state().log_start_offset()});
+    const Offsets::Run* run = unread_locks_.FirstFrom(offset);
+    if (run == nullptr) return std::nullopt;
+    return std::max(offset, run->offsets.first);
   };
   const auto note = [this](const std::vector<KeyReader::Record>& records) {
     for (const KeyReader::Record& record : records) {
@@ -141,42 +134,39 @@ void KeyOrder::ReadLocks() {
       lines_.NoteLock(record.offset);
     }
   };
-  reader_.Read(std::max(from, first->offsets.first), choose, note);
+  reader_.Read(next_wanted, note);
 }
 
 void KeyOrder::ReadUnfinished() {
   unread_.Erase({0, core_.partition.state().log_start_offset()});
-  while (const Offsets::Run* unread = unread_.FirstFrom(0)) {
-    const int64_t first = core_.table.FirstUnfinishedFrom(unread->offsets.first);
-    if (first == unread->offsets.first) break;
-    unread_.Erase({0, first});
-    journal_.Fence();
-    core_.on_change();
-  }
-  if (unread_.empty() || IsFull()) return;
-  reader_.Read(
-      unread_.runs().begin()->first, [this](OffsetRange covered) { return ChooseUnread(covered); },
-      [this](const std::vector<KeyReader::Record>& records) {
-        for (const KeyReader::Record& record : records) Place(record);
-        journal_.Fence();
-      });
+  ForgetFinished();
+  if (IsFull()) return;
+  reader_.Read([this](int64_t offset) { return FirstUnreadFrom(offset); },
+               [this](const std::vector<KeyReader::Record>& records) {
+                 for (const KeyReader::Record& record : records) {
+                   ForgetFinished();
+                   Place(record);
+                 }
+                 journal_.Fence();
+               });
 }
 
-/// Also forgets the offsets between the chosen ones, which are finished.
-std::vector<OffsetRange> KeyOrder::ChooseUnread(OffsetRange covered) {
-  std::vector<OffsetRange> chosen;
-  int64_t left = kMostKeysOfRead;
-  for (const Offsets::Run& unread : unread_.Within(covered)) {
-    int64_t from = unread.offsets.first;
-    for (const DeliveryTable::Run& run : core_.table.Within(unread.offsets)) {
-      unread_.Erase({from, run.offsets.first});
-      chosen.push_back(run.offsets.Within({0, run.offsets.first + left}));
-      left -= chosen.back().size();
-      if (left == 0) return chosen;
-      from = run.offsets.end;
-    }
+/// Among the unfinished records.
+std::optional<int64_t> KeyOrder::FirstUnreadFrom(int64_t offset) const {
+  while (const Offsets::Run* unread = unread_.FirstFrom(offset)) {
+    offset = core_.table.FirstUnfinishedFrom(std::max(offset, unread->offsets.first));
+    if (offset < unread->offsets.end) return offset;
   }
-  return chosen;
+  return std::nullopt;
+}
+
+/// Afterwards the first unread record is an unfinished one.
+void KeyOrder::ForgetFinished() {
+  const int64_t first = FirstUnreadFrom(0).value_or(INT64_MAX);
+  if (unread_.empty() || unread_.runs().begin()->first == first) return;
+  unread_.Erase({0, first});
+  journal_.Fence();
+  core_.on_change();
 }
 
 void KeyOrder::Place(const KeyReader::Record& record) {

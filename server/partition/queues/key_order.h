@@ -9,9 +9,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
-#include <vector>
 
 #include "server/partition/queues/key_lines.h"
 #include "server/partition/queues/key_reader.h"
@@ -63,7 +63,8 @@ class KeyOrder {
   void ForgetEndedLocks();
   void ReadLocks();
   void ReadUnfinished();
-  std::vector<OffsetRange> ChooseUnread(OffsetRange covered);
+  std::optional<int64_t> FirstUnreadFrom(int64_t offset) const;
+  void ForgetFinished();
   void Place(const KeyReader::Record& record);
 
   QueueCore& core_;

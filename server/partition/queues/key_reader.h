@@ -1,10 +1,13 @@
-// KeyReader: reads the keys of some records from the log, one window at a time. It waits for a slow
-// bucket, and pauses after a failure. On the partition's shard; the thread pool unpacks the
-// batches.
+// KeyReader: reads the keys of some records from the log, in rounds. A round reads one growing
+// window where the wanted records lie close together, and many small ones side by side where they
+// are scattered. It waits for a slow bucket, and pauses after a failure. On the partition's shard;
+// the thread pool unpacks the batches.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,32 +26,54 @@ class KeyReader {
     bool is_gone = false;             // the log has no record there
     std::optional<KeyHash> key = {};  // nullopt: it stands outside the order
   };
-  /// Chooses among the offsets that a read has covered. The ranges must ascend.
-  using Choose = std::function<std::vector<OffsetRange>(OffsetRange covered)>;
-  /// One for each chosen offset. It is not called after a failure.
+  /// The first wanted offset from this one on. The answer may change during a round.
+  using NextWanted = std::function<std::optional<int64_t>(int64_t offset)>;
+  /// The first of the wanted records, with none left out. It is not called after a failure.
   using Done = std::function<void(const std::vector<Record>&)>;
 
   explicit KeyReader(QueueCore& core) : core_(core) {}
 
-  bool is_busy() const { return is_reading_ || pause_.is_pending(); }
-  /// REQUIRES: it is not busy. QueueCore::on_change is called once it no longer is.
-  void Read(int64_t offset, Choose choose, Done done);
+  bool is_busy() const { return !windows_.empty() || pause_.is_pending(); }
+  /// One round, unless nothing is wanted. REQUIRES: it is not busy. QueueCore::on_change is called
+  /// once it no longer is.
+  void Read(NextWanted next_wanted, Done done);
   /// kNone, unless the last read has met damaged data or a bucket that fails.
   QueueStallReason stall_reason() const { return stall_reason_; }
   const std::string& stall_detail() const { return stall_detail_; }
 
  private:
-  void Unpack(int64_t offset, const Choose& choose, Done done);
-  void Fail(int64_t offset, const Error& error);
+  struct Window {
+    Window(QueueMemory& memory, int64_t its_offset) : offset(its_offset), batches(memory) {}
+
+    const int64_t offset;  // at which it is read
+    BatchWindow batches;
+    Status status;
+  };
+  struct Place {
+    int64_t offset = 0;
+    std::shared_ptr<KeptBatch> batch;  // null: the log has no record there
+  };
+
+  static Result<std::vector<Record>> KeysAt(const std::vector<Place>& places, bool heeds_due_dates);
+  void OpenWindows(int64_t first, size_t most);
+  void OnRead(Window& window, Result<FetchResult> read);
+  std::vector<Place> LocateWanted();
+  void Unpack();
+  void Fail(const Error& error);
   void Pause(int64_t pause_us);
 
   QueueCore& core_;
+  // The round under way.
+  NextWanted next_wanted_;
+  Done done_;
+  std::deque<Window> windows_;  // ascending
+  size_t unanswered_ = 0;
+
   size_t read_bytes_ = 0;
-  OffsetRange covered_;  // by the last read
+  size_t most_windows_ = 1;  // of the next round, if its records are scattered
+  OffsetRange covered_;      // by the last window that was used
   QueueStallReason stall_reason_ = QueueStallReason::kNone;
   std::string stall_detail_;
-  BatchWindow window_{core_.memory()};
-  bool is_reading_ = false;
   Timer pause_{core_.executor()};
   Lifetime lifetime_;
 };

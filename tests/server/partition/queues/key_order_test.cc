@@ -93,6 +93,34 @@ TEST(KeyOrder, AFetchHasOneRecordOfEachKeyAndAllWithoutOne) {
   EXPECT_EQ(queue.Backlog().unfinished(), 0);
 }
 
+TEST(KeyOrder, ANewLeaderFindsScatteredKeysAlsoBesideRunsThatNoSmallReadHolds) {
+  QueueCluster queue(Ordered());
+  Offsets of_key;
+  for (int round = 0; round < 30; ++round) {
+    for (int batch = 0; batch < (round % 10 == 9 ? 3 : 1); ++batch) {
+      const int64_t first = queue.partition(queue.AwaitLeader()).high_watermark();
+      storage::BatchBuilder builder;
+      builder.Add({.timestamp_ms = queue.DateMs(),
+                   .key = "a",
+                   .value = std::to_string(first),
+                   .headers = {{"padding", std::string(10'000, '.')}}});
+      ASSERT_TRUE(queue.Produce(builder.Build().value()).ok());
+      of_key.push_back(first);
+    }
+    queue.Add(3, {}, 10'000);
+  }
+  for (Offsets some = TakeAll(queue); !some.empty(); some = TakeAll(queue)) {
+    std::erase(some, 0);
+    if (!some.empty()) Settle(queue, some, kAccept);
+  }
+  MoveLeader(queue);
+  Add(queue, "a");
+  of_key.push_back(queue.partition(queue.AwaitLeader()).high_watermark() - 1);
+  std::vector<Offsets> one_by_one;
+  for (const int64_t offset : of_key) one_by_one.push_back({offset});
+  EXPECT_EQ(Rounds(queue), one_by_one);
+}
+
 TEST(KeyOrder, ARecordKeepsItsKeyThroughItsBackoffAndALostLock) {
   QueueCluster queue(Ordered({{"share.retry.backoff.ms", "5000"}}));
   Add(queue, "aab");
