@@ -36,7 +36,9 @@ class Workers:
         """None: the job is retried."""
         delivery = (*job, next(self.deliveries))
         self.note("got", delivery)
-        is_stuck = queue_check.key_of(number) == queue_check.STUCK_KEY and not self.run.closing.is_set()
+        # Dated jobs stand outside the order. Stuck ones would pile up, until their retries left no worker for new jobs.
+        has_stuck_key = queue_check.key_of(number) == queue_check.STUCK_KEY and number % queue_check.DATED_EVERY != 0
+        is_stuck = has_stuck_key and not self.run.closing.is_set()
         if is_stuck or chance.random() < 1 / 4:
             return None
         self.note("accepting", delivery)
