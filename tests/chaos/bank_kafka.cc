@@ -1,8 +1,11 @@
 #include "tests/chaos/bank_kafka.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
+#include <future>
 #include <iostream>
+#include <thread>
 #include <utility>
 
 #include "tests/chaos/kafka_settings.h"
@@ -17,8 +20,13 @@ constexpr size_t kKafkaMostPolled = 500;
 /// a later one (KAFKA-17754). A transaction that took so long may have left such a request behind,
 /// and its writer is replaced.
 constexpr int64_t kSuspectMs = 1'000;
+/// send_offsets_to_transaction can block for ever (tests/fixture/abandon.py). A silent node ends it
+/// sooner: by the call's timeout, and then by that of a request, which is at most the
+/// transaction's.
+constexpr std::chrono::milliseconds kOffsetsAreBlockedAfter{kBankCallMs + (2 * kBankTransactionMs)};
 
 using KafkaError = std::unique_ptr<RdKafka::Error>;
+using GroupMetadata = std::shared_ptr<const RdKafka::ConsumerGroupMetadata>;
 
 bool Succeeded(const std::string& what, const KafkaError& error) {
   if (error != nullptr) std::cerr << "kafka: " + what + ": " + error->str() + "\n";
@@ -40,9 +48,8 @@ std::unique_ptr<Handle> Create(const KafkaOptions& options, const Settings& sett
 
 class KafkaWriter final : public BankWriter {
  public:
-  KafkaWriter(std::unique_ptr<RdKafka::Producer> producer,
-              const RdKafka::ConsumerGroupMetadata& group)
-      : producer_(std::move(producer)), group_(group) {}
+  KafkaWriter(std::unique_ptr<RdKafka::Producer> producer, GroupMetadata group)
+      : producer_(std::move(producer)), group_(std::move(group)) {}
 
   void Send(const std::string& topic, int32_t partition, std::optional<std::string> key,
             std::optional<std::string> value) override {
@@ -55,13 +62,26 @@ class KafkaWriter final : public BankWriter {
 
   void AddOffsets(const std::string& topic, const Offsets& offsets) override {
     Begin();
-    Partitions list(topic, {offsets.begin(), offsets.end()});
-    const KafkaError error(
-        producer_->send_offsets_to_transaction(list.list(), &group_, kBankCallMs));
-    if (!Succeeded("offsets", error)) whole_ = usable_ = false;
+    std::packaged_task<KafkaError()> call([producer = producer_, group = group_, topic, offsets] {
+      Partitions list(topic, {offsets.begin(), offsets.end()});
+      return KafkaError(
+          producer->send_offsets_to_transaction(list.list(), group.get(), kBankCallMs));
+    });
+    std::future<KafkaError> outcome = call.get_future();
+    std::thread caller(std::move(call));
+    is_blocked_ = outcome.wait_for(kOffsetsAreBlockedAfter) != std::future_status::ready;
+    if (is_blocked_) {
+      std::cerr << "kafka: abandoned send_offsets_to_transaction, which outlasted its timeouts\n";
+      caller.detach();
+    } else {
+      caller.join();
+    }
+    if (is_blocked_ || !Succeeded("offsets", outcome.get())) whole_ = usable_ = false;
   }
 
-  void Flush() override { producer_->flush(kBankCallMs); }
+  void Flush() override {
+    if (!is_blocked_) producer_->flush(kBankCallMs);
+  }
 
   Fate Commit() override {
     if (!whole_) {
@@ -81,6 +101,7 @@ class KafkaWriter final : public BankWriter {
   }
 
   void Abort() override {
+    if (is_blocked_) return;  // its successor's start aborts the transaction
     if (!Succeeded("abort", KafkaError(producer_->abort_transaction(kBankCallMs)))) usable_ = false;
     End();
   }
@@ -100,12 +121,13 @@ class KafkaWriter final : public BankWriter {
     producer_->poll(0);
   }
 
-  const std::unique_ptr<RdKafka::Producer> producer_;
-  const RdKafka::ConsumerGroupMetadata& group_;
+  const std::shared_ptr<RdKafka::Producer> producer_;  // also kept by an abandoned call
+  const GroupMetadata group_;
   int64_t began_ms_ = 0;
   bool open_ = false;
   bool whole_ = true;  // the library took everything of the transaction
   bool usable_ = true;
+  bool is_blocked_ = false;
 };
 
 class KafkaReader final : public BankReader {
@@ -181,7 +203,7 @@ class KafkaApi final : public BankApi {
                    {"linger.ms", "2"}});
     if (!Succeeded("init", KafkaError(producer->init_transactions(2 * kBankCallMs))))
       return nullptr;
-    return std::make_unique<KafkaWriter>(std::move(producer), *group_);
+    return std::make_unique<KafkaWriter>(std::move(producer), group_);
   }
 
   std::unique_ptr<BankReader> NewReader(const std::string& topic) override {
@@ -197,7 +219,7 @@ class KafkaApi final : public BankApi {
   }
 
   KafkaOptions options_;
-  std::unique_ptr<RdKafka::ConsumerGroupMetadata> group_;  // of a reader that is no member
+  GroupMetadata group_;  // of a reader that is no member
 };
 
 }  // namespace
