@@ -2,7 +2,6 @@
 against the shapes that docs/reference/cli.md shows. Python 3, standard library only."""
 
 import atexit
-import fcntl
 import json
 import os
 import pathlib
@@ -11,7 +10,6 @@ import re
 import select
 import subprocess
 import tempfile
-import termios
 import time
 import unittest
 
@@ -57,9 +55,9 @@ class Cli:
         """Runs it with a terminal for all three; everything that was shown there, and the exit code. `when_asked` is called
         once it shows a question, before anything is typed. `errors_to`: a file that stderr goes to instead."""
         ours, its = pty.openpty()
-        process = subprocess.Popen(self.words(words), stdin=its, stdout=its, stderr=errors_to or its,
-                                   env=dict(self.environment, **environment), start_new_session=True,
-                                   preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+        # Not by preexec_fn: it makes Python call fork(), for which the handler of grpcio 1.51 may wait for ever.
+        process = subprocess.Popen(["setsid", "--ctty", *self.words(words)], stdin=its, stdout=its,
+                                   stderr=errors_to or its, env=dict(self.environment, **environment))
         os.close(its)
         if when_asked is None:
             os.write(ours, typed)
