@@ -94,6 +94,8 @@ rm -rf "$results"
 mkdir -p "$results"
 # Each call of a client library that a test gave up on adds a line: tests/fixture/abandon.py.
 export JANGADA_ABANDONED_CALLS="$results/abandoned-calls.txt"
+# A service or a container of systemd passes this on, and the tests' nodes would take that systemd for theirs.
+unset NOTIFY_SOCKET
 # Makes a leak, a race or undefined behaviour fail the test that met it.
 export ASAN_OPTIONS="${ASAN_OPTIONS:-detect_leaks=1:abort_on_error=0}"
 export LSAN_OPTIONS="${LSAN_OPTIONS:-suppressions=$ROOT/tests/known-leaks.txt:print_suppressions=0}"

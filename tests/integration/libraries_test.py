@@ -9,6 +9,7 @@ import unittest
 from tests.fixture import local_cluster
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.features import MISSING, needs_programs
+from tests.fixture.namespaces import own_network
 from tests.fixture.releases import RELEASED, SKIP_REASON
 from tests.integration.cluster_case import ClusterCase, new_cluster
 
@@ -24,13 +25,12 @@ class StartTest(ClusterCase):
                          r" info starting version=\S+ commit=\S+ grpc=1\.\d+\.\d+ rocksdb=\d+\.\d+")
         self.assertNotIn("without a login", log)
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs root, for a network namespace")
     @needs_programs("ip")
     def test_only_grpc_1_51_warns_of_a_port_beyond_loopback_and_only_once(self) -> None:
         self.cluster = new_cluster(1, "allow_anonymous=true", "grpc.listen=0.0.0.0:7092",
                                    "grpc.advertised=127.0.0.1:7092")
         self.addCleanup(self.cluster.__exit__)
-        self.cluster.start(wait=False, within=["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "sh"])
+        self.cluster.start(wait=False, within=own_network())
         self.await_log("node is ready")
         log = self.cluster.members[1].log.read_text()
         self.assertEqual(log.count("without a login"), int("grpc=1.51." in log))

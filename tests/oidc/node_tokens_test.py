@@ -28,6 +28,7 @@ from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
 from tests.fixture.features import needs_cjose, needs_programs
 from tests.fixture.identity_provider import IdentityProvider, base64url, signing_input
 from tests.fixture.local_cluster import wait_until
+from tests.fixture.namespaces import own_network
 from tests.oidc.token_clients import PATIENCE, KafkaConnection, Stream, bearer, open_channel, outcome, who_am_i
 
 SHORT = 4  # seconds, of a token that a test outlasts
@@ -221,8 +222,7 @@ class PlaintextTest(unittest.TestCase):
     @needs_programs("ip")
     @needs_cjose
     def test_a_token_crosses_no_network_without_tls(self):
-        script = f'ip link set lo up && ip address add {self.ADDRESS}/32 dev lo && exec "$@"'
-        subprocess.run(["unshare", "--map-root-user", "--net", "sh", "-c", script, "sh", sys.executable, __file__,
+        subprocess.run([*own_network(f"ip address add {self.ADDRESS}/32 dev lo"), sys.executable, __file__,
                         "PlaintextTest.in_a_network_of_its_own"], timeout=2 * PATIENCE, check=True)
 
     def in_a_network_of_its_own(self):

@@ -11,7 +11,7 @@ import unittest
 
 from tests.fixture.features import needs_programs
 from tests.fixture.local_cluster import BIN, ROOT, Cluster
-from tests.fixture.namespaces import run_this_test_within
+from tests.fixture.namespaces import own_network, run_this_test_within
 from tests.server.console.console_client import Client, encoded
 
 MANUAL = (ROOT / "docs/develop/clients/http.md").read_text()
@@ -104,12 +104,8 @@ class NodeTest(unittest.TestCase):
     @needs_programs("ip")
     def test_beyond_loopback_the_console_needs_a_password(self) -> None:
         if "JANGADA_OWN_NETWORK" not in os.environ:  # the node is to listen at every address, so it gets a namespace
-            unshare = ["unshare", "--net", *(["--map-root-user"] if os.geteuid() else [])]
-            if subprocess.run([*unshare, "true"]).returncode != 0:
-                self.skipTest("needs root, or user namespaces")
-            run_this_test_within(unshare, {**os.environ, "JANGADA_OWN_NETWORK": "1"})
+            run_this_test_within(own_network(), {**os.environ, "JANGADA_OWN_NETWORK": "1"})
             return
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         everywhere = ["http.listen=0.0.0.0:8092", "http.advertised=127.0.0.1:8092",
                       "grpc.listen=0.0.0.0:7092", "grpc.advertised=127.0.0.1:7092", "allow_anonymous=true"]
         with Cluster(nodes=1, offset=0, settings=everywhere) as cluster:
