@@ -222,7 +222,8 @@ class PlaintextTest(unittest.TestCase):
     @needs_programs("ip")
     @needs_cjose
     def test_a_token_crosses_no_network_without_tls(self):
-        subprocess.run([*own_network(f"ip address add {self.ADDRESS}/32 dev lo"), sys.executable, __file__,
+        script = f'ip address add {self.ADDRESS}/32 dev lo && exec "$@"'
+        subprocess.run([*own_network(), "sh", "-c", script, "sh", sys.executable, __file__,
                         "PlaintextTest.in_a_network_of_its_own"], timeout=2 * PATIENCE, check=True)
 
     def in_a_network_of_its_own(self):
