@@ -174,6 +174,18 @@ class EndingTest(unittest.TestCase):
         program = self.start("print(next(jangada.Client().consume(TOPIC, follow=True)).value)")
         self.assertEqual(program.communicate(timeout=WAIT)[0], "b'plain'\n")
 
+    def test_a_commit_that_was_interrupted_is_finished(self):
+        self.run_program(f"""
+            from unittest import mock
+            jangada._ending.GRACE_SECONDS = {WAIT}
+            producer = connect(transactional_id=TOPIC, transaction_timeout={10 * WAIT})
+            producer.begin_transaction()
+            producer.send(TOPIC, "kept")
+            with mock.patch("jangada._transactions._Coordinator.end", side_effect=KeyboardInterrupt):
+                producer.commit_transaction()
+            """, exit_code=-signal.SIGINT)
+        self.assertEqual([record.value for record in self.client.consume(self.topic)], [b"kept"])
+
     def test_a_record_that_fails_at_the_end_is_logged(self):
         errors = self.run_program("in_child('fork', send_too_much); in_child('spawn', send_too_much); send_too_much()")
         self.assertEqual(errors.count(f"records for {self.topic} have failed"), 3, errors)

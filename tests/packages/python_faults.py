@@ -146,7 +146,8 @@ async def _cancelled(coroutine: Any, at: int, is_late: bool) -> Any:
     return await steps()
 
 
-def interrupted(step: Callable[[], Any], place: int, first_function: str, folders: tuple[str, ...] = ()) -> bool:
+def interrupted(step: Callable[[], Any], place: int, first_function: str, folders: tuple[str, ...] = (),
+                signals: int = 1) -> bool:
     """Runs `step`, and the handler of SIGINT at one of the places in the package or `folders` where Python may run it.
 
     They count from the start of `first_function`. False: the step has ended before that place.
@@ -161,7 +162,8 @@ def interrupted(step: Callable[[], Any], place: int, first_function: str, folder
             if left is None and frame.f_code.co_name == first_function:
                 left = place
             if left is not None and (left := left - 1) == -1:
-                signal.getsignal(signal.SIGINT)(signal.SIGINT, frame)
+                for _ in range(signals):
+                    signal.getsignal(signal.SIGINT)(signal.SIGINT, frame)
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     sys.setprofile(watch)

@@ -1,6 +1,7 @@
 """The fast paths of the installed Python package: loops over a consumer, and records that are encoded in bulk."""
 
 import asyncio
+import contextlib
 import functools
 import itertools
 import os
@@ -14,6 +15,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 from unittest import mock
 
+import grpc
 import jangada
 from jangada import Consumer, HeaderName, JangadaError, Message, Producer, Record, TopicPartition
 
@@ -208,11 +210,21 @@ class InterruptTest(ShortcutCase):
 
     def test_an_interrupted_call_leaves_the_client_to_other_threads(self) -> None:
         call = functools.partial(self.client.committed, self.topic, self.topic)
-        for place in itertools.count():
-            if not interrupted(call, place, "committed", (threading.__file__,)):
-                break
-            self.threads.submit(call).result(WAIT)
-        self.assertGreater(place, 30)
+        folders = (threading.__file__, contextlib.__file__, os.path.dirname(grpc.__file__))
+        self.enterContext(mock.patch("jangada._interrupts.REPEAT_SECONDS", WAIT))
+
+        def call_in_both_threads() -> None:
+            try:
+                call()
+            except KeyboardInterrupt:  # whose traceback keeps generators alive, and the locks that they hold
+                self.threads.submit(call).result(WAIT)
+                raise
+
+        for signals in (1, 2):
+            for place in itertools.count():
+                if not interrupted(call_in_both_threads, place, "committed", folders, signals):
+                    break
+            self.assertGreater(place, 30)
 
     def test_an_interrupted_release_does_not_hold_up_the_group(self) -> None:
         for place in range(4):
@@ -261,6 +273,24 @@ class InterruptTest(ShortcutCase):
                 break
         self.assertGreater(place, 100)
         self.assertEqual(self.values("copies"), [b"%d" % offset for offset in range(self.committed() or 0)])
+
+    def test_a_close_ends_the_transaction_whose_end_was_interrupted(self) -> None:
+        self.enterContext(mock.patch("jangada._transactions.ABORT_SECONDS", WAIT))
+
+        def has_ended() -> bool:
+            ends = functools.partial(self.client.end_offsets, self.topic)
+            return ends() == ends(isolation="read_uncommitted")
+
+        for end in (Producer.commit_transaction, Producer.abort_transaction):
+            for place in itertools.count(step=3):
+                with jangada.Client(self.cluster.addresses(), timeout=WAIT) as client:
+                    producer = Producer(client, transactional_id=self.topic, transaction_timeout=10 * WAIT)
+                    producer.begin_transaction()
+                    producer.send(self.topic, "open", partition=0).result(WAIT)
+                    if not interrupted(functools.partial(end, producer), place, end.__name__):
+                        break
+                wait_until(has_ended, WAIT, f"the end of the transaction that was interrupted at {place}")
+            self.assertGreater(place, 30)
 
 
 class TurnTest(LoopCase):

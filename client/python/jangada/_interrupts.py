@@ -1,30 +1,40 @@
 """Puts the handler of Ctrl-C off for the moments in which its exception would do lasting harm.
 
-Raised within the `with` of a threading.Condition, it can leave that locked. gRPC's channels have such conditions, and
-all their calls would hang. It can also leave a close or a transaction half done.
+Raised while a context manager that is written in Python takes or frees a lock, it can leave that locked. gRPC has such
+locks, and all its calls would hang. It can also leave a close or a transaction half done.
 """
 
 import signal
 import threading
+import time
 from collections.abc import Callable
 from types import FrameType
 
 type _Handler = Callable[[int, FrameType | None], object]
 
+REPEAT_SECONDS = 0.5  # signals so close together are one Ctrl-C, which a wrapper such as `timeout` has repeated
+
+
+def _may_hold_lock(frame: FrameType) -> bool:
+    return frame.f_globals is vars(threading) or frame.f_code.co_name in ("__enter__", "__exit__")
+
 
 class _Shield:
-    """Stands in for the handler of SIGINT. It puts off one signal at a time."""
+    """Stands in for the handler of SIGINT. It puts off one Ctrl-C at a time, so a second ends work that hangs."""
 
     def __init__(self, handler: _Handler, may_wait: bool) -> None:
         self.handler = handler
         self.may_wait = may_wait
         self._pending: FrameType | None = None
+        self._pending_since = 0.0
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        self.run_pending()
-        if frame is None or (self.may_wait and frame.f_globals is not vars(threading)):
+        if frame is None or (self.may_wait and not _may_hold_lock(frame)):
+            self._pending = None
             self.handler(number, frame)
-        else:
+        elif self._pending is None or time.monotonic() > self._pending_since + REPEAT_SECONDS:
+            self.run_pending()
+            self._pending_since = time.monotonic()
             self._pending = frame
 
     def run_pending(self) -> None:
@@ -41,7 +51,7 @@ def _handler() -> _Handler | None:
 
 
 def shielded[T](work: Callable[[], T], may_wait: bool = False) -> T:
-    """Runs the handler after `work`. If that `may_wait`, only for a signal that comes within `threading`."""
+    """Runs the handler after `work`. If that `may_wait`, only for a signal that could leave a lock held."""
     if (handler := _handler()) is None or isinstance(handler, _Shield):
         return work()
     shield = _Shield(handler, may_wait)

@@ -2,7 +2,7 @@
 
 import threading
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from . import _ending
 from ._accumulator import aborted
@@ -23,6 +23,15 @@ def _none_is_open() -> JangadaError:
     return JangadaError("no transaction is open; use `with producer.transaction():`", "INVALID_TRANSACTION_STATE")
 
 
+async def _await_end(waiter: Waiter, over: Signal, seconds: float | None) -> None:
+    """For a close. The connections are closed next, so Ctrl-C leaves the end of a transaction a moment too."""
+    try:
+        await waiter.wait(over, seconds)
+    except KeyboardInterrupt:
+        await BLOCKING.wait(over, ABORT_SECONDS)
+        raise
+
+
 @dataclass(eq=False)
 class _Decision:
     """How one transaction is to end. A commit becomes an abort as soon as it is known not to have happened."""
@@ -30,6 +39,14 @@ class _Decision:
     commit: bool
     maybe_done: bool = False  # a request for it may have arrived
     why_not: JangadaError | None = None  # why a commit became an abort
+    over: Signal = field(default_factory=Signal)  # it was answered, or is not repeated any more
+
+    def start_finishing(self) -> list[Signal]:
+        """The program ends while it is repeated."""
+        return [self.over]
+
+    def give_up(self) -> None:
+        """Its caller got an exception, and the transaction's time-out ends it."""
 
 
 class _Coordinator:
@@ -79,6 +96,10 @@ class _Coordinator:
             refusal = from_failures(answer.failed, 0)
             raise aborted(refusal) if refusal.code == "UNKNOWN_TOPIC" else refusal
 
+    @property
+    def owed(self) -> _Decision | None:
+        return self._owed
+
     def decide(self, commit: bool) -> _Decision:
         self._owed = decision = _Decision(commit)
         return decision
@@ -92,11 +113,23 @@ class _Coordinator:
         except JangadaError:
             if decision.why_not is None:
                 raise
-        finally:
-            if self._owed is decision:
-                start_thread("transaction", lambda: self._insist(decision))
         if decision.why_not:
             raise decision.why_not
+
+    def follow_up(self, decision: _Decision) -> None:
+        """Follows each `decide`, whether `end` has returned, has failed or was not even reached. It does not block."""
+        def insist() -> None:
+            try:
+                self._insist(decision)
+            finally:
+                _ending.current().remove(decision)
+                decision.over.set()
+
+        if self._owed is decision:
+            _ending.current().add(decision, 0)
+            start_thread("transaction", insist)
+        else:
+            decision.over.set()
 
     def _insist(self, decision: _Decision) -> None:
         """Readers wait for an open transaction, and so does the consumer whose offsets it holds."""
@@ -188,8 +221,7 @@ class Transactions:
             except BaseException:
                 await self._abort(waiter)
                 raise
-            decision = self._coordinator.decide(commit=True)
-            await waiter.call(lambda: self._coordinator.end(decision))
+            await self._end(waiter, commit=True)
             if consumer and progress:
                 consumer.note_committed(progress)
         except BaseException:
@@ -226,6 +258,8 @@ class Transactions:
     async def close(self, waiter: Waiter, timeout: float | None, cause: str = "a close") -> None:
         """Aborts an open transaction, and waits for that up to `timeout` seconds."""
         if (taken := self._take_open()) is None:
+            if owed := self._coordinator.owed:
+                await _await_end(waiter, owed.over, ABORT_SECONDS)
             return
         LOG.warning("%s aborts the open transaction of %s, with all its records", cause, self._id)
         self._sender.fail_all(aborted("the producer was closed"))
@@ -238,11 +272,12 @@ class Transactions:
             except JangadaError as error:
                 errors.append(error)
             finally:
+                self._coordinator.follow_up(decision)
                 over.set()
 
         start_thread("transaction", end)
         try:
-            await waiter.wait(over, None if timeout is None else max(timeout, ABORT_SECONDS))
+            await _await_end(waiter, over, None if timeout is None else max(timeout, ABORT_SECONDS))
         finally:
             if consumer := taken[1]:
                 consumer.rewind()
@@ -269,11 +304,17 @@ class Transactions:
         if self._open:
             LOG.warning("the program ends within a transaction of %s; its time-out will abort it", self._id)
 
-    async def _abort(self, waiter: Waiter) -> None:
-        self._sender.fail_all(aborted("it was given up"))
-        decision = self._coordinator.decide(commit=False)
+    async def _end(self, waiter: Waiter, commit: bool) -> None:
+        decision = self._coordinator.decide(commit)
         try:
             await waiter.call(lambda: self._coordinator.end(decision))
+        finally:
+            self._coordinator.follow_up(decision)
+
+    async def _abort(self, waiter: Waiter) -> None:
+        self._sender.fail_all(aborted("it was given up"))
+        try:
+            await self._end(waiter, commit=False)
         except JangadaError as error:
             # Nobody commits it, so a later try or its time-out ends it.
             if not error.retriable and error.code != "CLOSED":
