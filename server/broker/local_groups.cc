@@ -211,9 +211,13 @@ void LocalGroups::DeleteGroup(std::string group, Callback<GroupError> done) {
 }
 
 void LocalGroups::List(Callback<GroupList> done) {
+  const bool knows_all_topics = context_.broker.KnowsAllTopics();
+  const auto topic = context_.metadata.Get()->FindTopic(kGroupsTopic);
+  if (topic == nullptr && !knows_all_topics) {
+    return done({.error = GroupError::kLoading, .groups = {}});
+  }
   context_.replicas.AskEachPartition<GroupList>(
-      context_.metadata.Get()->FindTopic(kGroupsTopic).get(), &ListGroupsAt,
-      [done = std::move(done)](std::vector<GroupList> lists) mutable {
+      topic.get(), &ListGroupsAt, [done = std::move(done)](std::vector<GroupList> lists) mutable {
         GroupList all;
         for (GroupList& list : lists) AddGroups(std::move(list), all);
         done(std::move(all));

@@ -165,6 +165,12 @@ void LocalTransactions::Abort(AbortTransaction request, Callback<Status> done) {
 void LocalTransactions::List(ListTransactions request,
                              Callback<Result<std::vector<TransactionDescription>>> done) {
   using Descriptions = std::vector<TransactionDescription>;
+  const bool knows_all_topics = context_.broker.KnowsAllTopics();
+  const auto topic = context_.metadata.Get()->FindTopic(kTransactionsTopic);
+  if (topic == nullptr && !knows_all_topics) {
+    return done(Error{ErrorCode::kUnavailable,
+                      "this node cannot tell yet which transactional ids there are; try again"});
+  }
   auto list = [request = std::move(request)](ShardReplicas& host,
                                              GroupId shard) -> Result<Descriptions> {
     const transactions::Coordinator* coordinator = host.FindTransactions(shard);
@@ -175,8 +181,7 @@ void LocalTransactions::List(ListTransactions request,
     return Error{ErrorCode::kUnavailable, "this node is taking transactional ids over; try again"};
   };
   context_.replicas.AskEachPartition<Result<Descriptions>>(
-      context_.metadata.Get()->FindTopic(kTransactionsTopic).get(), list,
-      [done = std::move(done)](std::vector<Result<Descriptions>> lists) mutable {
+      topic.get(), list, [done = std::move(done)](std::vector<Result<Descriptions>> lists) mutable {
         Descriptions all;
         for (Result<Descriptions>& listed : lists) {
           if (!listed.ok()) return done(listed.error());

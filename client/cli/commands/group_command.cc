@@ -96,9 +96,9 @@ Status ListGroups(const Context& context) {
     if (missed) ExplainMissed();
   }
   if (view.unanswered.empty()) return {};
-  return Error{
-      ErrorCode::kUnavailable,
-      "these nodes did not answer, so that groups may be missing: " + JoinNumbers(view.unanswered)};
+  return Error{ErrorCode::kUnavailable,
+               "these nodes did not answer or await an election, so that groups may be missing: " +
+                   JoinNumbers(view.unanswered)};
 }
 
 Command GroupListRow() {

@@ -62,9 +62,10 @@ Status List(const Context& context, const TransactionFilter& filter) {
     std::cerr << "jangada: warning: there are more; raise --limit to see them\n";
   }
   if (view.unanswered.empty()) return {};
-  return Error{ErrorCode::kUnavailable,
-               "these nodes did not answer, so that transactions may be missing: " +
-                   JoinNumbers(view.unanswered)};
+  return Error{
+      ErrorCode::kUnavailable,
+      "these nodes did not answer or await an election, so that transactions may be missing: " +
+          JoinNumbers(view.unanswered)};
 }
 
 Command TransactionListRow() {

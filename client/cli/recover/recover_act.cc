@@ -263,10 +263,6 @@ Status Recoverer::RewindGroupsAtRisk() {
 Status Recoverer::RewindGroups() {
   // A node lists its groups once it has loaded them, so its survey is complete afterwards.
   TRY_ASSIGN(const GroupListView list, to_.client.ListGroups(kStepMs));
-  for (const int32_t node : list.unanswered) {
-    if (!IsGone(node))
-      return Error{ErrorCode::kUnavailable, Name(node) + " does not list its groups"};
-  }
   TRY_ASSIGN(const Surveys surveys, Look());
   std::map<TopicPartition, int64_t> ends;
   for (const v1::PlannedGroup& group : plan_.groups()) {
@@ -287,7 +283,12 @@ Status Recoverer::RewindGroups() {
       failed = moved.error();
     }
   }
-  return failed ? Status(*failed) : Status();
+  if (failed) return *failed;
+  for (const int32_t node : list.unanswered) {
+    if (!IsGone(node))
+      return Error{ErrorCode::kUnavailable, Name(node) + " does not list all its groups"};
+  }
+  return {};
 }
 
 /// Until everybody who was told to go on does.

@@ -37,7 +37,7 @@ export const LAG_COLUMNS = [
 /** Resolves to {groups, gap}; `gap` says why groups may be missing, if they may. */
 export async function listGroups() {
   const { groups, unanswered_node_ids: silent } = await call("ConsumerGroup/ListGroups");
-  if (silent.length > 0) return { groups, gap: `Groups may be missing: no answer from node ${silent.join(", ")}.` };
+  if (silent.length > 0) return { groups, gap: `Groups may be missing: no full answer from node ${silent.join(", ")}.` };
   const isLeaderless = status?.partitions?.without_leader > 0 || (status && !status.partitions);
   return { groups, gap: isLeaderless ? "Groups may be missing while partitions have no leader." : undefined };
 }

@@ -105,7 +105,7 @@ export function transactionsView() {
       silent = answer.silent_node_ids;
       show(
         warning,
-        silent.length > 0 && `Transactions may be missing: no answer from node ${silent.join(", ")}. `,
+        silent.length > 0 && `Transactions may be missing: no full answer from node ${silent.join(", ")}. `,
         answer.truncated && `These are the first ${count(answer.transactions.length)}, those open longest first.`,
       );
       table.update(answer.transactions);

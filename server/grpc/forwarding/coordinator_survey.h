@@ -9,10 +9,8 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/latch.h"
 #include "server/broker/broker.h"
@@ -20,10 +18,41 @@
 
 namespace jangada::server::grpc_api {
 
-template <class Part>
-class CoordinatorSurvey : public std::enable_shared_from_this<CoordinatorSurvey<Part>> {
+/// The leaders of an internal topic as this node knew them before a listing.
+class KnownCoordinators {
  public:
-  using Parts = std::map<NodeId, std::optional<Part>>;  // nullopt: the node did not answer
+  KnownCoordinators(const Broker& broker, std::string topic)
+      : broker_(&broker), topic_(std::move(topic)) {
+    const auto info = broker.metadata()->FindTopic(topic_);
+    if (info == nullptr) return;
+    for (const PartitionInfo& partition : info->partitions) {
+      if (const auto known = broker.KnownLeaderOf({topic_, partition.partition})) {
+        leaders_[partition.partition] = {known->node, known->epoch};
+      } else if (std::ranges::count(partition.replicas, broker.self()) > 0) {
+        awaits_election_ = true;
+      }
+    }
+  }
+
+  /// Whether they are still the same, and each partition with a replica on this node has one. Else
+  /// the listing may lack ids that this node stores.
+  [[nodiscard]] bool AreSettled() const {
+    return !awaits_election_ && KnownCoordinators(*broker_, topic_).leaders_ == leaders_;
+  }
+
+ private:
+  const Broker* broker_;
+  std::string topic_;
+  std::map<int32_t, std::pair<NodeId, int32_t>> leaders_;  // with their epochs, by partition
+  bool awaits_election_ = false;
+};
+
+/// `Part` is the answer of one node. `kGaps` is its field for the nodes whose ids may be missing,
+/// in which a node names itself unless its KnownCoordinators are settled.
+template <class Part, auto kGaps>
+class CoordinatorSurvey : public std::enable_shared_from_this<CoordinatorSurvey<Part, kGaps>> {
+ public:
+  using Parts = std::map<NodeId, Part>;  // that of a node which did not answer only names it
   using Ask = std::function<void(NodeId, const CallScope&, Callback<Result<Part>>)>;
 
   /// The coordinators are the leaders of the internal `topic`.
@@ -36,49 +65,34 @@ class CoordinatorSurvey : public std::enable_shared_from_this<CoordinatorSurvey<
     Retry(
         scope_.WithDeadline(AfterNow(kPatienceUs)), /*idempotent=*/true,
         [self](Callback<Status> attempted) { self->Attempt(std::move(attempted)); },
-        [self, done = std::move(done)](const Status&) mutable {
-          if (!self->parts_.empty()) return done(std::move(self->parts_));
-          self->AskAll([self, done = std::move(done)]() mutable { done(std::move(self->parts_)); });
-        });
+        [self, done = std::move(done)](const Status&) mutable { done(std::move(self->parts_)); });
   }
 
  private:
-  using Leaders = std::vector<std::pair<NodeId, int32_t>>;  // with their epochs
-
   /// For one node's answer, and for the coordinators to settle.
   static constexpr int64_t kPatienceUs = 3'000'000;
 
-  static Error Unsettled() { return {ErrorCode::kUnavailable, "the coordinators are changing"}; }
-
-  /// nullopt: a partition has none.
-  std::optional<Leaders> KnownLeaders() const {
-    Leaders leaders;
-    const auto topic = broker_.metadata()->FindTopic(topic_);
-    if (topic == nullptr) return leaders;
-    for (const PartitionInfo& partition : topic->partitions) {
-      const std::optional<KnownLeader> known = broker_.KnownLeaderOf({topic_, partition.partition});
-      if (!known) return std::nullopt;
-      leaders.emplace_back(known->node, known->epoch);
-    }
-    return leaders;
+  static bool HasGap(Part& part) { return !(part.*kGaps)()->empty(); }
+  static void NoteGap(NodeId node, Part& part) {
+    if (!HasGap(part)) (part.*kGaps)()->Add(node.value());
   }
 
   void Attempt(Callback<Status> attempted) {
-    parts_.clear();
-    std::optional<Leaders> before = KnownLeaders();
-    if (!before) return attempted(Unsettled());
-    AskAll([self = this->shared_from_this(), before = std::move(before),
+    AskAll([self = this->shared_from_this(), coordinators = KnownCoordinators(broker_, topic_),
             attempted = std::move(attempted)]() mutable {
-      const bool lacks_part = std::ranges::any_of(self->parts_, [&self](const auto& one) {
-        return !one.second && self->broker_.IsLive(one.first);
+      const Broker& broker = self->broker_;
+      if (!coordinators.AreSettled()) NoteGap(broker.self(), self->parts_[broker.self()]);
+      const bool asks_again = std::ranges::any_of(self->parts_, [&broker](auto& one) {
+        return HasGap(one.second) && broker.IsLive(one.first);
       });
-      attempted(lacks_part || self->KnownLeaders() != before ? Status(Unsettled()) : Status());
+      if (!asks_again) return attempted(Status());
+      attempted(Error{ErrorCode::kUnavailable, "the coordinators are changing"});
     });
   }
 
   /// Each answer is written to a place of its own, so there is no lock.
   void AskAll(Callback<> done) {
-    parts_.try_emplace(broker_.self());
+    parts_ = {{broker_.self(), Part()}};
     const ClusterMetadataPtr metadata = broker_.metadata();
     for (const auto& [id, node] : metadata->nodes) parts_.try_emplace(id);
     const CallScope scope = scope_.WithDeadline(AfterNow(kPatienceUs));
@@ -86,8 +100,12 @@ class CoordinatorSurvey : public std::enable_shared_from_this<CoordinatorSurvey<
     const auto latch =
         std::make_shared<Latch>(static_cast<int>(parts_.size()) + 1, std::move(done));
     for (auto& [node, part] : parts_) {
-      ask_(node, scope, [latch, place = &part](Result<Part> answer) {
-        if (answer.ok()) place->emplace(*std::move(answer));
+      ask_(node, scope, [latch, id = node, place = &part](Result<Part> answer) {
+        if (answer.ok()) {
+          *place = *std::move(answer);
+        } else {
+          NoteGap(id, *place);
+        }
         latch->Done();
       });
     }
@@ -98,7 +116,7 @@ class CoordinatorSurvey : public std::enable_shared_from_this<CoordinatorSurvey<
   const std::string topic_;
   const CallScope scope_;
   const Ask ask_;
-  Parts parts_;  // of the last attempt; empty: it asked nobody
+  Parts parts_;  // of the last attempt
 };
 
 }  // namespace jangada::server::grpc_api

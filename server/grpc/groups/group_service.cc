@@ -27,7 +27,8 @@ static_assert(kStableOffsetsWaitUs < kForwardTryUs, "a node that forwards learns
 
 void ListHere(UnaryCall* call, Callback<Result<v1::ListGroupsResponse>> done) {
   ServiceContext& shared = call->shared();
-  auto convert = [&shared, done = std::move(done)](const GroupList& list) mutable {
+  auto convert = [&shared, coordinators = KnownCoordinators(shared.broker, kGroupsTopic),
+                  done = std::move(done)](const GroupList& list) mutable {
     if (list.error != GroupError::kNone) {
       return done(Error{ErrorCode::kUnavailable,
                         "This node is taking consumer groups over: try again shortly."});
@@ -41,6 +42,7 @@ void ListHere(UnaryCall* call, Callback<Result<v1::ListGroupsResponse>> done) {
       entry->set_type(ToProto(group.type));
       entry->set_coordinator_node_id(shared.broker.self().value());
     }
+    if (!coordinators.AreSettled()) response.add_unanswered_node_ids(shared.broker.self().value());
     done(std::move(response));
   };
   shared.broker.groups().List(call->ContinueWith<GroupList>(std::move(convert)));
@@ -245,19 +247,21 @@ void ServeFetchOffsets(UnaryCall* call, const v1::FetchOffsetsRequest* request,
 
 void ListAllGroups(UnaryCall* call, const CallScope& scope, v1::ListGroupsResponse* response,
                    Callback<> done) {
-  using Survey = CoordinatorSurvey<v1::ListGroupsResponse>;
+  using Survey = CoordinatorSurvey<v1::ListGroupsResponse,
+                                   &v1::ListGroupsResponse::mutable_unanswered_node_ids>;
   using Part = Result<v1::ListGroupsResponse>;
   const auto ask = [call](NodeId node, const CallScope& its_scope, Callback<Part> answer) {
     if (node == call->broker().self()) return ListHere(call, std::move(answer));
     call->forwarding().ListGroupsAt(node, its_scope, call->ContinueWith<Part>(std::move(answer)));
   };
   auto merge = [response, done = std::move(done)](const Survey::Parts& parts) mutable {
-    auto* groups = response->mutable_groups();
-    for (const auto& [node, part] : parts) {
-      part ? groups->MergeFrom(part->groups()) : response->add_unanswered_node_ids(node.value());
-    }
-    std::sort(groups->begin(), groups->end(),
+    for (const auto& [node, part] : parts) response->MergeFrom(part);
+    auto& groups = *response->mutable_groups();
+    std::sort(groups.begin(), groups.end(),
               [](const auto& a, const auto& b) { return a.group() < b.group(); });
+    // A coordinator that was paused may not know yet that it has been replaced.
+    const auto is_same = [](const auto& a, const auto& b) { return a.group() == b.group(); };
+    groups.erase(std::unique(groups.begin(), groups.end(), is_same), groups.end());
     done();
   };
   std::make_shared<Survey>(call->broker(), kGroupsTopic, scope, ask)->Run(std::move(merge));

@@ -6,7 +6,7 @@
 
 namespace jangada::server::grpc_api {
 
-/// Puts the groups of all nodes into `response`, and the ids of the nodes that do not answer.
+/// Puts the groups of all nodes into `response`, and the nodes whose groups may be missing.
 /// `scope`: of the calls to the other nodes.
 void ListAllGroups(UnaryCall* call, const CallScope& scope, v1::ListGroupsResponse* response,
                    Callback<> done);

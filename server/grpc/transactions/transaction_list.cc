@@ -15,7 +15,8 @@ namespace jangada::server::grpc_api {
 namespace {
 
 using TransactionListing = v1::ListTransactionsResponse;
-using TransactionSurvey = CoordinatorSurvey<TransactionListing>;
+using TransactionSurvey =
+    CoordinatorSurvey<TransactionListing, &TransactionListing::mutable_silent_node_ids>;
 
 constexpr int32_t kDefaultLimit = 1'000;
 constexpr int32_t kMaxLimit = 10'000;
@@ -34,12 +35,9 @@ bool ComesFirst(const v1::TransactionInfo* a, const v1::TransactionInfo* b) {
 void Merge(TransactionSurvey::Parts& parts, int32_t limit, TransactionListing* out) {
   std::vector<v1::TransactionInfo*> all;
   for (auto& [node, part] : parts) {
-    if (!part) {
-      out->add_silent_node_ids(node.value());
-      continue;
-    }
-    if (part->truncated()) out->set_truncated(true);
-    for (v1::TransactionInfo& info : *part->mutable_transactions()) all.push_back(&info);
+    out->mutable_silent_node_ids()->MergeFrom(part.silent_node_ids());
+    if (part.truncated()) out->set_truncated(true);
+    for (v1::TransactionInfo& info : *part.mutable_transactions()) all.push_back(&info);
   }
   std::ranges::sort(all, ComesFirst);
   std::set<std::string> seen;
@@ -57,12 +55,14 @@ void Merge(TransactionSurvey::Parts& parts, int32_t limit, TransactionListing* o
 void ListHere(UnaryCall* call, bool include_ended, Callback<Result<TransactionListing>> done) {
   using Listed = Result<std::vector<TransactionDescription>>;
   auto convert = [self = call->broker().self(),
+                  coordinators = KnownCoordinators(call->broker(), kTransactionsTopic),
                   done = std::move(done)](const Listed& listed) mutable {
     if (!listed.ok()) return done(listed.error());
     TransactionListing listing;
     for (const TransactionDescription& description : *listed) {
       grpc_api::ToProto(description, self, listing.add_transactions());
     }
+    if (!coordinators.AreSettled()) listing.add_silent_node_ids(self.value());
     done(std::move(listing));
   };
   call->broker().transactions().List(
@@ -82,9 +82,7 @@ void ServeListTransactions(UnaryCall* call, const v1::ListTransactionsRequest* r
   using Part = Result<TransactionListing>;
   const int32_t limit = request->limit() == 0 ? kDefaultLimit : request->limit();
   const auto answer = [call, limit, response](TransactionSurvey::Parts parts) {
-    for (auto& [node, part] : parts) {
-      if (part) call->Hide(&*part);
-    }
+    for (auto& [node, part] : parts) call->Hide(&part);
     Merge(parts, limit, response);
     call->Answer();
   };

@@ -8,6 +8,7 @@
 #include <thread>
 #include <utility>
 
+#include "server/broker/transaction_broker.h"
 #include "server/groups/consumer_protocol.h"
 #include "server/grpc/forwarding/coordinator_survey.h"
 #include "server/grpc/groups/group_stream.h"
@@ -272,23 +273,61 @@ TEST_F(GroupServiceTest, AListingWaitsForNodesThatAreTakingGroupsOver) {
   EXPECT_THAT(response.unanswered_node_ids(), ElementsAre());
 }
 
+TEST_F(GroupServiceTest, ANodeThatAwaitsAnElectionIsNamedAndListsWhatItHas) {
+  two_.broker.fake_groups().list.answer.groups = {{"a", "consumer", GroupState::kStable}};
+  two_.broker.SetLeaderless({kGroupsTopic, 0}, true);
+  v1::ListGroupsResponse response;
+  ASSERT_TRUE(one_.groups->ListGroups(Context().get(), {}, &response).ok());
+  EXPECT_EQ(response.groups_size(), 1);
+  EXPECT_THAT(response.unanswered_node_ids(), ElementsAre(2));
+}
+
+TEST_F(GroupServiceTest, AGroupThatAFormerCoordinatorStillNamesIsListedOnce) {
+  for (TestNode* node : {&one_, &two_}) {
+    node->broker.fake_groups().list.answer.groups = {{"a", "consumer", GroupState::kStable}};
+  }
+  v1::ListGroupsResponse response;
+  ASSERT_TRUE(one_.groups->ListGroups(Context().get(), {}, &response).ok());
+  EXPECT_EQ(response.groups_size(), 1);
+}
+
 TEST_F(GroupServiceTest, AllNodesAreAskedAgainIfACoordinatorHasChangedButNotForADeadNode) {
-  using Survey = grpc_api::CoordinatorSurvey<int>;
+  using Part = v1::ListGroupsResponse;
+  using Survey = grpc_api::CoordinatorSurvey<Part, &Part::mutable_unanswered_node_ids>;
   one_.broker.SetDead(NodeId(3));
   int rounds = 0;
-  const auto ask = [&](NodeId node, const grpc_api::CallScope&, Callback<Result<int>> answer) {
+  const auto ask = [&](NodeId node, const grpc_api::CallScope&, Callback<Result<Part>> answer) {
     if (node == NodeId(1)) ++rounds;
     one_.broker.SetKnownLeader({kGroupsTopic, 0}, KnownLeader{NodeId(1), 99});
-    node == NodeId(3) ? answer(Error{ErrorCode::kUnavailable, "dead"}) : answer(rounds);
+    node == NodeId(3) ? answer(Error{ErrorCode::kUnavailable, "dead"}) : answer(Part());
   };
   const grpc_api::CallScope scope{.deadline = grpc_api::AfterNow(grpc_api::kUnboundedUs),
                                   .cancellation = std::make_shared<CancellationToken>()};
-  const auto parts = std::make_shared<std::promise<Survey::Parts>>();
-  std::make_shared<Survey>(one_.broker, kGroupsTopic, scope, ask)->Run([parts](Survey::Parts all) {
-    parts->set_value(std::move(all));
+  const auto listed = std::make_shared<std::promise<Part>>();
+  std::make_shared<Survey>(one_.broker, kGroupsTopic, scope, ask)
+      ->Run([listed](const Survey::Parts& parts) {
+        Part all;
+        for (const auto& [node, part] : parts) all.MergeFrom(part);
+        listed->set_value(all);
+      });
+  EXPECT_THAT(listed->get_future().get().unanswered_node_ids(), ElementsAre(3));
+  EXPECT_EQ(rounds, 2);
+}
+
+TEST(ListingTest, ANodeThatMayNotHaveHeardOfTheInternalTopicsGivesNoEmptyList) {
+  MemoryCluster cluster({.election_timeout_ms = kFailoverElectionTimeoutMs});
+  cluster.Kill(NodeId(2));
+  cluster.Kill(NodeId(3));
+  Broker& broker = cluster.broker(NodeId(1));
+  ASSERT_TRUE(Eventually([&broker] { return !broker.KnowsAllTopics(); }));
+  std::promise<GroupError> groups;
+  broker.groups().List([&groups](const GroupList& list) { groups.set_value(list.error); });
+  EXPECT_EQ(groups.get_future().get(), GroupError::kLoading);
+  std::promise<bool> lists_transactions;
+  broker.transactions().List({}, [&](const Result<std::vector<TransactionDescription>>& listed) {
+    lists_transactions.set_value(listed.ok());
   });
-  EXPECT_EQ(parts->get_future().get(),
-            (Survey::Parts{{NodeId(1), 2}, {NodeId(2), 2}, {NodeId(3), std::nullopt}}));
+  EXPECT_FALSE(lists_transactions.get_future().get());
 }
 
 TEST_F(GroupServiceTest, ADescribedGroupShowsWhoReadsWhatAndHowFarItIsBehind) {

@@ -202,6 +202,15 @@ TEST_F(TransactionServiceTest, ListHasTheIdsOfAllNodesTheOpenOnesFirst) {
   EXPECT_THAT(listed_.silent_node_ids(), ElementsAre(3));
 }
 
+TEST_F(TransactionServiceTest, ListNamesANodeThatAwaitsAnElectionAndHasAllThatIsKnown) {
+  Init("a");
+  ASSERT_TRUE(
+      Eventually([&] { return List(true).size() == 1 && listed_.silent_node_ids().empty(); }));
+  Node(2).broker.SetLeaderless({kTransactionsTopic, 0}, true);
+  EXPECT_THAT(List(true), ElementsAre("a"));
+  EXPECT_THAT(listed_.silent_node_ids(), ElementsAre(2));
+}
+
 TEST_F(TransactionServiceTest, WrongArgumentsGetASentenceThatNamesThem) {
   const auto expect_refused = [](const grpc::Status& status, const char* words) {
     EXPECT_EQ(status.error_code(), grpc::StatusCode::INVALID_ARGUMENT) << words;
