@@ -15,8 +15,13 @@ type _Handler = Callable[[int, FrameType | None], object]
 REPEAT_SECONDS = 0.5  # signals so close together are one Ctrl-C, which a wrapper such as `timeout` has repeated
 
 
-def _may_hold_lock(frame: FrameType) -> bool:
-    return frame.f_globals is vars(threading) or frame.f_code.co_name in ("__enter__", "__exit__")
+def _may_hold_lock(frame: FrameType | None) -> bool:
+    """Looks at the calls within `shielded`."""
+    while frame and frame.f_code is not shielded.__code__:
+        if frame.f_globals is vars(threading) or frame.f_code.co_name in ("__enter__", "__exit__"):
+            return True
+        frame = frame.f_back
+    return False
 
 
 class _Shield:
